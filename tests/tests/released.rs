@@ -3,19 +3,22 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::UNIX_EPOCH;
 
+use ring::hmac;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tests::{Api, Client, Ran, Recording, Server, Start, TIMEOUT, sign_in, wait};
+use tests::{Api, Clamd, Client, Ran, Recording, Server, Start, TIMEOUT, sign_in, wait};
 
+use crate::audit::receiver::Receiver;
 use crate::cluster::succeeded;
 use crate::desktop::harness::{APP_FOLDER, Desktop, text};
-use crate::identity::{call, get};
+use crate::identity::second_factor::sign_in_with_code;
+use crate::identity::{call, get, sign_in_for_tokens};
 
-const RELEASES: [&str; 5] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
+const RELEASES: [&str; 6] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "1.0.0"];
 
 /// Returns `first` and all later releases.
 fn releases_since(first: &str) -> &'static [&'static str] {
@@ -29,6 +32,10 @@ fn path(home: &TempDir, name: &str) -> String {
 fn with_key(mut start: Start, home: &TempDir) -> Start {
     let key = path(home, "encrypted/content.key");
     start.environment.push(("SCAIDRIVE_ENCRYPTION_KEY_FILE".to_owned(), key));
+    let secrets_key = path(home, "encrypted/secrets.key");
+    if Path::new(&secrets_key).exists() {
+        start.environment.push(("SCAIDRIVE_SECRETS_KEY_FILE".to_owned(), secrets_key));
+    }
     start
 }
 
@@ -228,6 +235,16 @@ async fn check_restore(release: &str, start: &Start, flags: &[&str], recording: 
     write_and_check(start, server).await;
 }
 
+fn import_tenant(server: &Server, home: &TempDir) {
+    let [from, key] = ["tenant", "tenant.key"].map(|name| path(home, name));
+    let import = ["tenant", "import", "--from", &from, "--key-file", &key, "--name=moved"];
+    wait("the new cluster has its listing index, and imports the tenant", || {
+        let ran = server.try_command(&import);
+        assert!(ran.code == Some(0) || ran.errors.contains("listing_index"), "{}", ran.errors);
+        ran.code == Some(0)
+    });
+}
+
 /// An import changes ETags, so the bodies are compared with those of the exported cluster.
 #[tokio::test]
 async fn a_released_tenant_archive_imports_to_the_same_responses() {
@@ -236,13 +253,7 @@ async fn a_released_tenant_archive_imports_to_the_same_responses() {
         let source = Start::at(&home.path().join("data")).without_search().ready();
         let start = crate::cluster::node(home.path(), 9);
         let server = start.ready();
-        let [from, key] = ["tenant", "tenant.key"].map(|name| path(&home, name));
-        let import = ["tenant", "import", "--from", &from, "--key-file", &key, "--name=moved"];
-        wait("the new cluster has its listing index, and imports the tenant", || {
-            let ran = server.try_command(&import);
-            assert!(ran.code == Some(0) || ran.errors.contains("listing_index"), "{}", ran.errors);
-            ran.code == Some(0)
-        });
+        import_tenant(&server, &home);
         let requests = fs::read_to_string(path(&home, "responses.ndjson")).expect("a file");
         let mut users = BTreeMap::new();
         for line in requests.lines() {
@@ -286,19 +297,49 @@ fn check_client_state(release: &str, name: &str) {
     let server = Start::at(&home.path().join("data")).without_search().ready();
     let ann = Client::new(&server, "ann@example.com");
     let synced = home.path().join("synced").canonicalize().expect("the folder is unpacked");
-    // The state's name depends on the folder's path.
-    let share = ann.json(&["stat", "Sample:/notes.txt"])["share_id"].clone();
-    let then = synced.with_file_name(name);
-    let key = format!("{}\0{}\0", then.display(), share.as_str().expect("an id"));
-    let name = format!("{}.redb", &node_base::sha256(key.as_bytes()).to_string()[..32]);
-    let states = ann.path(".local/state/scaidrive/sync");
-    fs::create_dir_all(&states).expect("the home folder is writable");
-    fs::copy(home.path().join("state.redb"), states.join(name)).expect("a copy");
+    let state = state_path(&ann, &synced.with_file_name(name), "Sample:/notes.txt");
+    fs::copy(home.path().join("state.redb"), state).expect("a copy");
 
     change_on_server(&ann);
     let figures = ann.json(&["sync", &synced.display().to_string(), "Sample", "--once"]);
     assert_eq!(["files", "chunks_sent", "conflicts"].map(|name| figures[name].clone()), [1, 0, 0]);
     assert_changes_arrived(&synced);
+}
+
+/// Returns where a client keeps the state of a folder that syncs the share of `file`.
+fn state_path(client: &Client, folder: &Path, file: &str) -> PathBuf {
+    let share = text(&client.json(&["stat", file])["share_id"]);
+    let key = format!("{}\0{share}\0", folder.display());
+    let states = client.path(".local/state/scaidrive/sync");
+    fs::create_dir_all(&states).expect("the home folder is writable");
+    states.join(format!("{}.redb", &node_base::sha256(key.as_bytes()).to_string()[..32]))
+}
+
+/// Without the intent, the next edit of `log.txt` would conflict with the client's own upload.
+#[test]
+fn a_released_client_state_keeps_its_open_intent_and_its_held_deletions() {
+    for release in releases_since("1.0.0") {
+        let (home, _) = unpack(release);
+        let server = Start::at(&home.path().join("data")).without_search().ready();
+        let dee = Client::new(&server, "dee@example.com");
+        let folder = home.path().join("interrupted/Field").canonicalize().expect("it is unpacked");
+        let state = state_path(&dee, &folder, "Field:/log.txt");
+        for file in crate::check::files(&home.path().join("interrupted/state")) {
+            let copy = state.with_extension(file.extension().expect("an extension"));
+            fs::copy(&file, copy).expect("a copy");
+        }
+        fs::write(folder.join("log.txt"), "one\ntwo\nthree\n").expect("the folder is writable");
+        let sync = ["sync", &folder.display().to_string(), "Field", "--once", "--json"];
+        let photos = || dee.run(&["ls", "Field:/photos"]).output.lines().count();
+
+        let held = dee.try_run(&sync);
+        assert!(held.code == Some(1) && held.errors.contains("25 files"), "{held:?}");
+        assert_eq!(held.json()["conflicts"], 0);
+        assert_eq!(dee.run(&["cat", "Field:/log.txt"]).output, "one\ntwo\nthree\n");
+        assert_eq!((photos(), crate::check::files(&folder.join("photos")).len()), (25, 0));
+        dee.run(&[&sync[..], &["--accept-deletions"]].concat());
+        assert_eq!(photos(), 0);
+    }
 }
 
 /// Without the old base, the edit would be a conflict and the deleted file would be uploaded.
@@ -395,10 +436,14 @@ fn a_released_account_folder_keeps_its_choices_and_follows_the_server() {
     }
 }
 
+fn stored_credentials(home: &TempDir) -> Value {
+    let stored = fs::read(home.path().join("credentials.json")).expect("a file");
+    serde_json::from_slice(&stored).expect("JSON")
+}
+
 /// Sets the node's clock to when the release wrote the archive. Also returns its credentials.
 fn start_at_release_time(home: &TempDir) -> (Server, Value) {
-    let stored = fs::read(home.path().join("credentials.json")).expect("a file");
-    let stored: Value = serde_json::from_slice(&stored).expect("JSON");
+    let stored = stored_credentials(home);
     let now = UNIX_EPOCH.elapsed().expect("a time after 1970").as_secs() as i64;
     let offset = stored["written_at"].as_i64().expect("seconds") - now;
     let server = crate::clock::start_at(&home.path().join("data"), &format!("{offset:+}"));
@@ -505,5 +550,78 @@ fn a_released_second_stage_is_restorable_and_hidden_data_stays_hidden() {
         let activate = format!("POST /admin/users/{leaver}/activate");
         call(&server, admin.token(), &activate, &Value::Null, 200);
         get(&server, &key, "/users/me", 200);
+    }
+}
+
+#[test]
+fn released_verdicts_link_marks_and_imported_secrets_still_apply() {
+    for release in releases_since("1.0.0") {
+        let (home, _) = unpack(release);
+        let (server, stored) = start_at_release_time(&home);
+        let newest = u64::from(node_base::LEVELS.newest);
+        wait("the level has risen", || server.status()["cluster"]["level"] == newest);
+        let bob = Client::new(&server, "bob@example.com");
+        assert_eq!(bob.run(&["cat", "Records:/released.txt"]).output, Clamd::marked("released"));
+        let infected = text(&bob.json(&["stat", "Records:/infected.txt"])["id"]);
+        let refused = get(&server, bob.token(), &format!("/files/{infected}/content"), 403);
+        assert_eq!(refused["error"]["reason"], "infected");
+
+        // The other file denied a user who has since been deleted.
+        let link = text(&stored["level_6"]["link"]);
+        let listed = get(&server, "", &format!("/external/{link}/items"), 200);
+        assert_eq!(json!([listed["total"], listed["items"][0]["name"]]), json!([1, "shown.txt"]));
+
+        assert_eq!(get(&server, "", "/external/ImportedToken15/content", 200), "shown\n");
+        assert!(sign_in_for_tokens(&server, "ivy", "cafe\u{301}")["access_token"].is_string());
+    }
+}
+
+/// Signs in with a released second factor, and has a released webhook sign a request.
+fn use_credentials(server: &Server, admin: &str, sealed: &Value) {
+    sign_in_with_code(server, &text(&sealed["user"]), sealed);
+    let (receiver, webhook) = (Receiver::start("127.0.0.1"), text(&sealed["webhook"]));
+    call(server, admin, &format!("PATCH /webhooks/{webhook}"), &json!({"url": receiver.url}), 200);
+    call(server, admin, &format!("POST /webhooks/{webhook}/test"), &Value::Null, 200);
+    let request = receiver.requests().pop().expect("the test event");
+    let key = hmac::Key::new(hmac::HMAC_SHA256, text(&sealed["signing_key"]).as_bytes());
+    let signature = hmac::sign(&key, request.body.as_bytes());
+    let signature = node_base::Sha256(signature.as_ref().try_into().expect("32 bytes"));
+    assert_eq!(request.headers["x-scaidrive-signature"], format!("sha256={signature}"));
+}
+
+#[test]
+fn released_credentials_work_from_data_directories_backups_and_archives() {
+    let sources = ["data", "backups", "encrypted/data", "encrypted/backups", "tenant"];
+    let cases = releases_since("1.0.0").iter().flat_map(|it| sources.map(|source| (it, source)));
+    for (release, source) in cases {
+        eprintln!("{source} of {release}");
+        let (home, _) = unpack(release);
+        let (from, is_encrypted) = (path(&home, source), source.starts_with("encrypted"));
+        let mut start = match source.ends_with("data") {
+            true => Start::at(Path::new(&from)).without_search(),
+            false => crate::cluster::node(home.path(), 9).without_search(),
+        };
+        start.environment.push(("SCAIDRIVE_EGRESS_ALLOW".to_owned(), "127.0.0.1".to_owned()));
+        let start = if is_encrypted { with_key(start, &home) } else { start };
+        if source.ends_with("backups") {
+            let key = path(&home, "encrypted/recovery.key");
+            let restore = ["restore", "--from", &from, "--recovery-key-file", &key];
+            succeeded(&start.form(&restore[..if is_encrypted { 5 } else { 3 }]));
+        }
+        let server = start.ready();
+        let newest = u64::from(node_base::LEVELS.newest);
+        wait("the level has risen", || server.status()["cluster"]["level"] == newest);
+        let mut token = vec!["token", "--user", "admin@scaidrive.local"];
+        if source == "tenant" {
+            import_tenant(&server, &home);
+            token.push("--tenant=moved");
+        } else if source.ends_with("backups") {
+            server.command(&["resume", "all"]);
+        }
+        let (admin, stored) = (server.command(&token), stored_credentials(&home));
+        use_credentials(&server, admin.trim(), &stored["level_6"]["sealed"]);
+        if is_encrypted || source == "tenant" {
+            use_credentials(&server, admin.trim(), &stored["level_6"]["sealed_with_key_file"]);
+        }
     }
 }
