@@ -335,7 +335,6 @@ impl Node {
         });
         let first_sign_in = first_sign_in(&state, cluster.first_tenant, first_dir).await?;
         let drain_time = Duration::from_secs(settings.http.leave_seconds);
-        let router = OnceLock::new();
         Ok(Self {
             world,
             raft,
@@ -345,7 +344,7 @@ impl Node {
             layout,
             state,
             acme,
-            router,
+            router: OnceLock::new(),
             drain_time,
             first_sign_in,
         })

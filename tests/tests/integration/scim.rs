@@ -218,6 +218,9 @@ fn a_leavers_account_waits_for_an_administrator_if_it_returns_with_another_name(
         }
         let found = account(&admin, &id);
         assert_eq!((text(&found["display_name"]), text(&found["status"])), expected, "{number}");
+        if expected.1 == "active" {
+            continue;
+        }
         admin.send("POST", &format!("/api/v1/admin/users/{id}/activate"), &json!({})).expect(200);
         let activated = patch(&http, &path, &json!([{ "op": "replace", "value": both }]));
         assert!(activated["active"] == true && activated["displayName"] == jane, "{activated}");

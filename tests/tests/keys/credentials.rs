@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use tests::{Server, Start, wait};
+use tests::{Server, Start, free_port, wait};
 
 use super::{KEY_FILE, RECOVERY, check, new_key, node, path_in, wait_for_status};
 use crate::audit::receiver::Receiver;
@@ -39,8 +39,9 @@ impl Sink {
 }
 
 /// Restores the backups in `home`. Returns the resumed cluster and the credentials that it lacks.
-fn restore(home: &Path, start: &Start, options: &[&str]) -> (Server, Value) {
+fn restore(home: &Path, start: Start, options: &[&str]) -> (Server, Value) {
     let from = path_in(home, "backups");
+    let start = Start { cluster_listen: format!("127.0.0.1:{}", free_port("127.0.0.1")), ..start };
     let mut report = succeeded(&start.form(&[&["restore", "--from", &from], options].concat()));
     let server = start.ready();
     server.command(&["resume", "forwarding"]);
@@ -84,7 +85,7 @@ fn a_newer_recovery_key_restores_the_credentials_of_an_older_backup() {
     let other_key = new_key(home, "other");
     for number in ["1", "2"] {
         let start = node(&home.join(number), &[(KEY_FILE, &other_key), LOOPBACK]);
-        let (copy, missing) = restore(home, &start, &[RECOVERY, &second, "--backup", number]);
+        let (copy, missing) = restore(home, start, &[RECOVERY, &second, "--backup", number]);
         assert_eq!((sink.works(&copy), missing), (true, json!([])), "backup {number}");
     }
 }
@@ -102,7 +103,7 @@ fn an_unencrypted_backup_lacks_the_credentials_and_its_restore_names_them() {
     assert!(sink.works(&server));
     server.kill();
 
-    let (copy, missing) = restore(home, &node(&home.join("copy"), &[LOOPBACK]), &[]);
+    let (copy, missing) = restore(home, node(&home.join("copy"), &[LOOPBACK]), &[]);
     assert!(!sink.works(&copy));
     assert!(text(&missing[0]).contains("recovery key") && text(&missing[1]).contains("SIEM"));
     let change = format!("PATCH {}", sink.path);

@@ -56,6 +56,7 @@ fn a_suspended_account_is_taken_over_only_under_its_own_name() {
         ] {
             let mut fixture = Fixture::new();
             let user = fixture.ann;
+            fixture.allow_password(user);
             table::put::<ActiveLevels>(&mut fixture.tables, &(), &level).unwrap();
             let john = User {
                 display_name: "John Smith".to_owned(),
