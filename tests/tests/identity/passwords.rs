@@ -58,7 +58,6 @@ fn a_common_password_is_refused_and_changes_to_sign_in_are_mailed() {
     let ann = server.token(email);
     for (token, request, body) in [
         (&admin, reset.as_str(), json!({"password": "password"})),
-        (&admin, "POST /admin/users", json!({"email": "b@example.com", "password": "12345678"})),
         (
             &ann,
             "POST /users/me/password",

@@ -50,14 +50,16 @@ pub(super) fn missing(tables: &dyn Reader) -> Result<Vec<String>, TableError> {
         KeySource::Cluster | KeySource::KeyFile => sealed.ciphertext.is_empty(),
     })?;
     let mut lines = BTreeSet::new();
-    for StoredSecret { owner, .. } in unusable {
+    for StoredSecret { owner, row_key, .. } in unusable {
         let tenant = owner.tenant.map(|id| table::get::<Tenants>(tables, &(id,))).transpose()?;
-        lines.insert(match tenant.flatten() {
+        let line = match tenant.flatten() {
             Some(tenant) => format!("{} of tenant {}", owner.description, tenant.name),
             None => owner.description,
-        });
+        };
+        // One line for each row, which can have several secrets or the name of another.
+        lines.insert((line, row_key));
     }
-    Ok(lines.into_iter().collect())
+    Ok(lines.into_iter().map(|(line, _)| line).collect())
 }
 
 /// Removes what is useless without the keys that the backup has left out. The operator can then set
