@@ -324,10 +324,10 @@ fn a_released_client_state_keeps_its_open_intent_and_its_held_deletions() {
         let dee = Client::new(&server, "dee@example.com");
         let folder = home.path().join("interrupted/Field").canonicalize().expect("it is unpacked");
         let state = state_path(&dee, &folder, "Field:/log.txt");
-        for file in crate::check::files(&home.path().join("interrupted/state")) {
-            let copy = state.with_extension(file.extension().expect("an extension"));
-            fs::copy(&file, copy).expect("a copy");
-        }
+        // With the files beside the database, a client merges the unpacked folder as another one.
+        let files = crate::check::files(&home.path().join("interrupted/state"));
+        let database = files.iter().find(|it| it.extension() == state.extension());
+        fs::copy(database.expect("a state"), &state).expect("a copy");
         fs::write(folder.join("log.txt"), "one\ntwo\nthree\n").expect("the folder is writable");
         let sync = ["sync", &folder.display().to_string(), "Field", "--once", "--json"];
         let photos = || dee.run(&["ls", "Field:/photos"]).output.lines().count();
