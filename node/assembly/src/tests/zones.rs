@@ -10,13 +10,15 @@ use crate::{ChunkSettings, JoinSettings, Settings};
 
 const ANY_ZONE_MAY_FAIL: &str = r#""tolerated_zone_failures":1"#;
 /// Large enough to be striped after compression.
-const FILE_BYTES: usize = 200_000;
+const STRIPED_BYTES: usize = 160_000;
+const ONE_CHUNK_BYTES: usize = 5_000;
 
 struct Zoned {
     cluster: Cluster,
     zones: &'static str,
     share: String,
-    files: Vec<String>,
+    /// Each file's id and content.
+    files: Vec<(String, String)>,
 }
 
 impl Zoned {
@@ -62,19 +64,20 @@ impl Zoned {
         numbers
     }
 
-    async fn upload(&mut self, count: usize) {
+    async fn upload(&mut self, count: usize, bytes: usize) {
         for _ in 0..count {
             let n = self.files.len() as u32;
-            let (name, content) = (n.to_string(), noise(FILE_BYTES, n));
-            self.files.push(self.cluster.upload(self.any(), &self.share, &name, &content).await);
+            let (name, content) = (n.to_string(), noise(bytes, n));
+            let file = self.cluster.upload(self.any(), &self.share, &name, &content).await;
+            self.files.push((file, content));
         }
     }
 
     async fn assert_readable(&self) {
-        for (n, file) in (0..).zip(&self.files) {
+        for (file, content) in &self.files {
             let read = self.cluster.content(self.any(), file);
             let read = self.cluster.node(self.any()).0.within(Duration::from_secs(60), read).await;
-            assert!(read.is_ok_and(|it| it == noise(FILE_BYTES, n)), "{}: file {n}", self.zones);
+            assert!(read.is_ok_and(|it| it == *content), "{}: {file}", self.zones);
         }
     }
 
@@ -107,13 +110,13 @@ fn files_from_an_outage_survive_the_loss_of_another_zone() {
             let mut zoned = Zoned::form(&sim, zones).await;
             zoned.cluster.until("/cluster/health", ANY_ZONE_MAY_FAIL).await;
             let away = zoned.crash_zone('c');
-            zoned.upload(4).await;
+            zoned.upload(4, STRIPED_BYTES).await;
             let health = zoned.cluster.fetch(1, "GET", "/cluster/health", "").await;
             assert!(health.contains(r#""tolerated_zone_failures":0"#), "{health}");
             let lost = zoned.crash_zone(lost);
             zoned.start(&away, None).await;
             zoned.assert_readable().await;
-            zoned.upload(1).await;
+            zoned.upload(1, STRIPED_BYTES).await;
             zoned.start(&lost, None).await;
             zoned.cluster.until("/cluster/health", ANY_ZONE_MAY_FAIL).await;
         });
@@ -124,7 +127,7 @@ fn files_from_an_outage_survive_the_loss_of_another_zone() {
 fn the_rest_of_a_failed_nodes_zone_may_stop_and_no_other_zone() {
     run(72, async |sim| {
         let mut zoned = Zoned::form(&sim, "abcab").await;
-        zoned.upload(3).await;
+        zoned.upload(3, STRIPED_BYTES).await;
         for selection in ["{}", r#"{"zone":"a"}"#, r#"{"zone":"c"}"#, r#"{"nodes":[2,5]}"#] {
             zoned.wait_for_answer(selection, r#""may_stop":true"#).await;
         }
@@ -132,7 +135,7 @@ fn the_rest_of_a_failed_nodes_zone_may_stop_and_no_other_zone() {
         assert!(zoned.may_stop(r#"{"zone":"d"}"#).await.contains("No node is in zone d."));
         assert!(zoned.may_stop(r#"{"nodes":[9]}"#).await.contains("There is no node 9."));
         zoned.cluster.crash(4);
-        zoned.upload(3).await;
+        zoned.upload(3, STRIPED_BYTES).await;
         zoned.wait_for_answer(r#"{"zone":"a"}"#, r#""may_stop":true"#).await;
         assert!(zoned.may_stop(r#"{"zone":"b"}"#).await.contains("no quorum"));
         assert!(zoned.may_stop(r#"{"zone":"c"}"#).await.contains("could become unreadable"));
@@ -146,12 +149,12 @@ fn what_only_one_side_could_store_is_counted_until_it_is_copied() {
     for (zones, message) in [("aa", "on only one node"), ("aab", "in only one zone")] {
         run(73, async |sim| {
             let mut zoned = Zoned::form(&sim, zones).await;
-            zoned.upload(2).await;
+            zoned.upload(2, ONE_CHUNK_BYTES).await;
             zoned.cluster.until("/cluster/health", r#""is_settled":true"#).await;
             zoned.cluster.crash(zones.len());
             let health = zoned.cluster.until("/cluster/health", "is down").await;
             assert!(health.contains(r#""single_copy_chunks":0"#), "{health}");
-            zoned.upload(3).await;
+            zoned.upload(3, ONE_CHUNK_BYTES).await;
             zoned.cluster.until("/cluster/health", &format!("3 chunks stored {message}")).await;
             if zones == "aab" {
                 // The zone that is left spreads the copies over its nodes.
