@@ -192,8 +192,6 @@ impl Rounds<'_> {
                 if let Some(lent) = self.lent.take().filter(|it| is_same_pair(&it.0, &folder.pair))
                 {
                     (folder.pair, held) = *lent;
-                    // The borrower has read this folder's feed.
-                    *folder.pair.memory.has_no_infected.get_mut() = false;
                     folder.notices.clear();
                 }
                 slot.insert(Session { held, ..Session::new(world, folder, self.frontend) })
@@ -352,6 +350,10 @@ impl Rounds<'_> {
 
     /// Closes the state. Opening it again waits for its return.
     fn lend(&mut self, slot: &mut Option<Session>) {
+        if let Some(session) = slot {
+            // The borrower reads this folder's feed, and its verdicts.
+            *session.folder.pair.memory.has_no_infected.get_mut() = false;
+        }
         self.lent = slot.take().map(|it| Box::new((it.folder.pair, it.held))).or(self.lent.take());
     }
 

@@ -241,7 +241,7 @@ fn the_steps_of_a_save_let_an_editor_remove_no_document() {
     for (steps, refused) in [
         ("as cleo; put draft", "rm pay.txt"),
         ("as cleo; put draft", "rm draft"),
-        ("put other; as cleo", "mv other pay.txt"),
+        ("put other; wait 5; as cleo", "mv other pay.txt"),
         ("as cleo; put other; wait 90000", "mv other pay.txt"),
         ("as cleo; mv pay.txt pay.txt~", "rm pay.txt~"),
         ("mkdir a; put a/x; as cleo; mv a a.sb-1", "rm a.sb-1/x"),
@@ -292,7 +292,7 @@ fn only_a_new_temporary_file_is_purged() {
     for (steps, trashed) in [
         ("put a.tmp; mv a.tmp pay.txt", 0),
         ("put a.tmp; wait 601; mv a.tmp pay.txt", 1),
-        ("put a.tmp; as cleo; mv a.tmp pay.txt", 1),
+        ("put a.tmp; wait 5; as cleo; mv a.tmp pay.txt", 1),
         ("put a.txt; mv a.txt pay.txt", 1),
     ] {
         let mut script = Script::new();
