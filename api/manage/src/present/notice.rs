@@ -30,7 +30,7 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
     let (mut end, mut comment_id, mut has_more_changes) = (None, None, false);
     let (mut address, mut kept_back, mut infected) = (None, None, None);
     let is_link_disabled = matches!(view.kind, NoticeKind::LinkDisabled { .. });
-    let has_unchecked_files = view.kind == NoticeKind::UncheckedFiles;
+    let is_unchecked = view.kind == NoticeKind::UncheckedFiles;
     let notice_type = match view.kind {
         NoticeKind::Shared { expires_at, .. } => {
             end = expires_at.map(Time);
@@ -94,8 +94,7 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
     };
     let mut detailed = DetailedNotice::new(notice, kept_back.map(kept_back_reason));
     detailed.infected = infected;
-    detailed.is_link_disabled = is_link_disabled;
-    detailed.has_unchecked_files = has_unchecked_files;
+    (detailed.is_link_disabled, detailed.has_unchecked_files) = (is_link_disabled, is_unchecked);
     detailed
 }
 

@@ -155,16 +155,8 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
             let detail = describe_kept_back(language, *reason).to_owned();
             (language.tr("{item} was not copied to the connected server"), detail, open)
         }
-        NoticeKind::LinkDisabled { .. } => (
-            language.tr("A link to {item} was disabled, because the item is now restricted"),
-            String::new(),
-            open,
-        ),
-        NoticeKind::UncheckedFiles => (
-            language.tr("Unchecked files in {item} wait for your confirmation"),
-            String::new(),
-            open,
-        ),
+        NoticeKind::LinkDisabled { .. } => (link_disabled_subject(language), String::new(), open),
+        NoticeKind::UncheckedFiles => (unchecked_subject(language), String::new(), open),
         NoticeKind::Undone { .. } => {
             (language.tr("The connected server refused your change to {item}"), String::new(), open)
         }
@@ -185,6 +177,14 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
     blocks.extend(Block::quote(notice.text.as_deref()));
     blocks.push(Block::Button(next, link(context, mail, &notice.web_path)));
     Letter { subject, blocks }
+}
+
+fn link_disabled_subject(language: Language) -> &'static str {
+    language.tr("A link to {item} was disabled, because the item is now restricted")
+}
+
+fn unchecked_subject(language: Language) -> &'static str {
+    language.tr("Unchecked files in {item} wait for your confirmation")
 }
 
 fn folder_and_uploader(

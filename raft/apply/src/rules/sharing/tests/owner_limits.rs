@@ -15,7 +15,7 @@ use raft_schema::table;
 use raft_schema::table::acl::{Effect, Target, Trustee};
 use raft_schema::table::cluster::ActiveLevels;
 use raft_schema::table::item::ItemId;
-use raft_schema::table::link::{LinkKind, LinkSecrets};
+use raft_schema::table::link::{LinkChange, LinkKind, LinkSecrets};
 use raft_schema::table::people::Principal;
 
 use super::{EDIT, NONE, Scene, entry, folder, with};
@@ -178,6 +178,10 @@ fn a_link_that_rests_on_owning_a_file_stops() {
         (link.unwrap().unwrap().status(), scene.sharing(bob, root).can_link)
     };
     scene.run(ann, Restrict { copy_inherited: true, ..restrict(folder(plans)) }).unwrap();
+    assert_eq!(state(&scene), (LinkStatus::Disabled, false));
+    // The restriction has also disabled the link. Enabling it is not enough.
+    let change = Box::new(LinkChange { disabled: Some(false), ..LinkChange::default() });
+    scene.run(bob, link::Update { link, change, signing_key: [1; 32] }).unwrap();
     assert_eq!(state(&scene), (LinkStatus::Disabled, false));
     scene.run(ann, inherit(folder(plans), true)).unwrap();
     assert_eq!(state(&scene), (LinkStatus::Active, true));
