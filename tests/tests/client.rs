@@ -186,7 +186,7 @@ fn restricting_a_folder_hides_it_from_a_link_above_it() {
     let note = ann.run(&words("link create Team:/Acme")).errors;
     assert!(note.contains("leaves out the restricted items"), "{note}");
     for (name, how, is_shown) in
-        [("/sub", "off", false), ("/same", "off --copy", false), ("", "off", true)]
+        [("/sub", "off", false), ("/same", "off --copy", false), ("", "off --keep-links", true)]
     {
         let warning = ann.run(&words(&format!("acl inherit Team:/Acme{name} {how}"))).errors;
         let expected = if is_shown { "on Acme: scaidrive link revoke" } else { "leave out" };

@@ -18,7 +18,7 @@ const keepBox = (page: Page, path: string) =>
 test('a used-up link is shown as open, and can be closed', async ({ page, user, request }) => {
   await user.putFiles({ 'Offer/a.txt': 'a' });
   const url = await createLink(user, '/Offer', 'DOWNLOAD', { max_views: 1 });
-  await request.get(url);
+  await request.post(`${url.replace(/\/(s|share)\//, '/api/v1/external/')}/auth`, { data: {} });
   const visit = async (name: string) => (await request.get(`${url}/content?path=${name}`)).status();
   expect(await visit('a.txt')).toBe(200);
   await user.putFiles({ 'Offer/later.txt': 'b' });

@@ -113,17 +113,17 @@ fn check_rules(ann: &User, root: &User) {
     assert_eq!(public["expire_date"], json!({"enabled": true, "enforced": true, "days": 7}));
     let create = |more: &str| android(ann, "POST", "", &format!("{NEW}&password={more}"));
     create("").expect(403).containing("link policy");
-    create("secret&expireDate=2999-01-01").expect(403).containing("7 days");
-    let last_day = create("secret").expect(200).element("expiration");
-    let id = create(&format!("secret&expireDate={last_day}")).expect(200).element("id");
+    create("tulip&expireDate=2999-01-01").expect(403).containing("7 days");
+    let last_day = create("tulip").expect(200).element("expiration");
+    let id = create(&format!("tulip&expireDate={last_day}")).expect(200).element("id");
     android(ann, "PUT", &format!("/{id}"), "password=").expect(400).containing("link policy");
 
     let rule = json!({
         "name": "Animals", "rule_type": "keyword", "pattern": "zebra", "action": "block_external",
     });
     root.rest("POST", "/enterprise/dlp/rules", &rule).expect(201);
-    create("secret").expect(403).containing("Animals");
+    create("tulip").expect(403).containing("Animals");
     root.set_tenant(&json!({"external_sharing": false}));
     assert_eq!(ann.capabilities()["files_sharing"]["api_enabled"], false);
-    create("secret&path=/Team").expect(403).containing("links off");
+    create("tulip&path=/Team").expect(403).containing("links off");
 }
