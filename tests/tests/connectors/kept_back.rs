@@ -221,5 +221,5 @@ fn a_private_file_stays_back_if_its_folder_loses_readers_while_it_is_deleted() {
     assert_run(&admin.sync(&connector), "partial", &[("pushed", 1)]);
     let mut kept = kept_back(&admin, &connector);
     kept.sort();
-    assert_eq!(kept, ["Deal/here.txt private", "Deal/there.txt private"]);
+    assert_eq!(kept, ["/Deal/here.txt private", "/Deal/there.txt private"]);
 }

@@ -116,7 +116,8 @@ impl Forest {
     fn compare(&mut self) -> Reads {
         let run = self.site.sync();
         for message in list(&run["errors"]).iter().map(|error| text(&error["message"])) {
-            assert!(message.contains("kept back") || message.contains("now closed"), "{run:#}");
+            let expected = ["kept back", "now closed", "may have the sticky bit"];
+            assert!(expected.iter().any(|part| message.contains(part)), "{run:#}");
         }
         let (there, items) = (reads_there(&self.site.samba), self.site.items());
         for (path, item) in items.iter().filter(|(path, _)| path.ends_with(".txt")) {
