@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use chunkstore::{ChunkKey, DriveCondition, KnownChunk, ReencodeError, Reencoding, StorageSummary};
-use node_base::{Duration, NodeId, Profile, Sha256, TenantId, backoff};
+use node_base::{DriveLayout, Duration, NodeId, Profile, Sha256, TenantId, backoff};
 use node_world::Instant;
 use raft_meta::command::{self, ReencodedChunk, WrittenChunk};
 use raft_meta::query::chunk::{self, CodingPolicy, Page};
@@ -285,21 +285,25 @@ impl Ops {
     }
 }
 
-/// Returns the profile that the newest layout would have without its unresponsive nodes; `None` if
-/// all of them respond.
-async fn profile_of_survivors(ops: &Ops) -> Result<Option<Profile>, OpError> {
-    let newest = ops.read_local(|tables| Ok(table::all::<Layouts>(tables, &())?.pop())).await?;
-    let Some((_, mut layout)) = newest else { return Ok(None) };
+/// Returns the profile that a layout would have without its unresponsive nodes; `None` if all of
+/// them respond.
+async fn profile_of_survivors(ops: &Ops, mut layout: DriveLayout) -> Option<Profile> {
     let (reports, drives) = (ops.store.node_summaries().await, layout.drives.len());
     let responds = |id| reports.iter().any(|(node, report)| *node == id && report.is_some());
     layout.drives.retain(|drive| responds(drive.node));
-    Ok((layout.drives.len() < drives).then(|| layout.profile()))
+    (layout.drives.len() < drives).then(|| layout.profile())
 }
 
 /// Returns the passes of a search in their order, or none if all work has to wait for a node that
 /// is down.
 async fn plan_passes(ops: &Ops, coding: CodingPolicy) -> Result<Vec<Selection>, OpError> {
-    let all = Selection { coding, survivors: profile_of_survivors(ops).await?, gains_parity: None };
+    let newest = ops.read_local(|tables| Ok(table::all::<Layouts>(tables, &())?.pop())).await?;
+    // A node that is down may have been marked out since `coding` was read.
+    let Some((_, layout)) = newest.filter(|(_, layout)| layout.profile() == coding.wanted) else {
+        return Ok(Vec::new());
+    };
+    let survivors = profile_of_survivors(ops, layout).await;
+    let all = Selection { coding, survivors, gains_parity: None };
     let stored = ops.read_local(chunk::profile_counts).await?;
     let passes = [true, false].map(|gains| Selection { gains_parity: Some(gains), ..all });
     let has_work = |pass: &Selection| stored.keys().any(|profile| pass.contains(*profile));
