@@ -149,10 +149,19 @@ pub(crate) fn has_uncounted_pack(ops: &Ops) -> bool {
     ops.state::<UncountedPack>().0.load(Ordering::Relaxed)
 }
 
+/// Set while a drive is missing or replaced, and until the content check after that has finished.
+#[derive(Default)]
+struct DriveLoss(AtomicBool);
+
 /// Whether chunks may be lost with a missing or replaced drive of this node. The node records no
-/// loss until the layouts with that drive are retired.
+/// loss until the layouts with that drive are retired, and it has checked its content again.
 pub(crate) fn has_unchecked_drive_loss(ops: &Ops) -> bool {
-    !ops.store.searched_nodes().contains(&ops.node) && ops.store.has_unchecked_content()
+    let lacks_drive = !ops.store.searched_nodes().contains(&ops.node);
+    let (is_unchecked, loss) = (ops.store.has_unchecked_content(), &ops.state::<DriveLoss>().0);
+    if lacks_drive || !is_unchecked {
+        loss.store(lacks_drive, Ordering::Relaxed);
+    }
+    is_unchecked && loss.load(Ordering::Relaxed)
 }
 
 async fn clear_counted_pack(ops: &Ops) -> Result<(), OpError> {
@@ -205,6 +214,7 @@ pub(crate) struct Checker {
 impl Checker {
     pub(crate) fn new(ops: Ops, check_every: Duration) -> Self {
         ops.store.require_content_checks();
+        has_unchecked_drive_loss(&ops);
         let now = ops.world.now();
         Self {
             ops,
@@ -233,6 +243,8 @@ impl Checker {
         }
         super::record_failed_reads(&self.ops, self.ops.store.failed_reads(ROWS)).await?;
         self.check_own().await?;
+        // This also forgets a loss that is checked by now.
+        has_unchecked_drive_loss(&self.ops);
         self.retry_lost().await?;
         if self.ops.raft.status().is_leader {
             self.check_cluster().await?;
