@@ -35,7 +35,8 @@ fn in_session(user: &User, share: &str, chunks: &[String], name: &str) -> String
     for _ in 0..2 {
         for index in missing.as_array().expect("a list").iter().filter_map(Value::as_u64) {
             let url = format!("{}/api/v1{path}/chunks/{index}", user.url);
-            let reply = send("PUT", &url, &headers, &chunks[usize::try_from(index).unwrap()]);
+            let reply =
+                send("PUT", &url, &headers, &chunks[usize::try_from(index).expect("small")]);
             assert!(reply.status < 300, "{reply:?}");
         }
         let reply = user.rest("POST", &format!("{path}/complete"), &json!({}));
@@ -54,7 +55,8 @@ fn store_damaged(data_dir: &Path, store: impl FnOnce() -> String) -> String {
     let used = || fs::read(&pack).unwrap_or_default().iter().rposition(|byte| *byte != 0);
     let (before, path) = (used().unwrap_or(0), store());
     let file = fs::OpenOptions::new().write(true).open(&pack).expect("a pack");
-    file.write_all_at(&[0xff; 32], before.midpoint(used().unwrap()) as u64).expect("written");
+    file.write_all_at(&[0xff; 32], before.midpoint(used().expect("shards")) as u64)
+        .expect("written");
     file.sync_all().expect("synced");
     path
 }

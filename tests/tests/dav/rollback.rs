@@ -55,6 +55,7 @@ fn nextcloudcmd_keeps_the_work_that_a_snapshot_lacks() {
     sync(&ann, &ann.url);
     revert(server, &data);
     let _server = start.ready();
+    ann.put(&format!("{HOME}/Team/colleague.txt"), "work goes on").expect(201);
     sync(&ann, &ann.url);
     let kept: Vec<String> = tree(&folder).into_values().collect();
     assert!(

@@ -518,10 +518,9 @@ fn an_upload_is_not_deduplicated_against_a_loss_that_is_not_recorded_yet() {
         cluster.restart_on(1, &["/data"]).await.unwrap();
         cluster.upload(1, &share, "other", "new content").await;
         let content = format!("/files/{}/content", files[0]);
-        assert_eq!(cluster.call(1, "PUT", &content, "again").await.0, 503);
-        cluster.restart_on(2, &["/data"]).await.unwrap();
-        sim.sleep(Duration::from_secs(15)).await;
-        cluster.fetch(1, "PUT", &content, "again").await;
+        // The other node might still have the chunk, so its loss cannot be recorded.
+        assert_eq!(cluster.call(1, "PUT", &content, "again").await.0, 200);
+        assert_eq!(cluster.content(1, &files[0]).await, "again");
         assert_eq!(cluster.content(1, &old).await, "again");
     });
 }
