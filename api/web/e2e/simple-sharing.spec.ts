@@ -146,6 +146,8 @@ for (const width of [1366, 390]) {
       await button(page, 'Undo').click();
       await expect.poll(links).toMatchObject([{ status: 'active' }]);
 
+      // With a link inside, a restriction first asks whether to keep it.
+      for (const { id } of await links()) await ann.api('DELETE', `/external/links/${id}`);
       const before = await sharingOf();
       await count('restrict', async () => {
         await expect(sharing).toContainText('from the folders above for Bob Ray.');

@@ -15,8 +15,8 @@ use super::permission::target;
 
 const PAUSED: &str = "The link is paused because it was made with a key or password from someone \
                       who is no longer active. An administrator can adopt it.";
-const FINISHING: &str = "This link has reached its limit and admits nobody new. Visitors who were \
-                         counted can still open what it had then, for up to 8 hours.";
+const FINISHING: &str = "This link has reached its limit and admits no new visitors. Those who \
+                         were counted can still open what it had then, for up to 8 hours.";
 
 pub const fn link_type(kind: LinkKind) -> LinkType {
     match kind {

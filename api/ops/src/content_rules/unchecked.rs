@@ -119,8 +119,8 @@ async fn tell_sharer(ops: &Ops, call: &Call, file: FileId) -> Result<(), OpError
             return Ok(None);
         };
         let tenant = viewer.tenant();
-        let is_told = content_rule::is_reported(tables, viewer.now(), (tenant, sharer), target)?;
-        Ok((!is_told).then_some(ReportUnchecked { tenant, sharer, target }))
+        let is_known = content_rule::is_reported(tables, viewer.now(), (tenant, sharer), target)?;
+        Ok((!is_known).then_some(ReportUnchecked { tenant, sharer, target }))
     });
     match untold.await? {
         Some(report) if ops.audit().is_first_this_minute(&(report.sharer, report.target)) => {

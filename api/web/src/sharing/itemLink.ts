@@ -45,7 +45,7 @@ export function useLinkReaders(target: Target) {
 /** A file request does not show the item. */
 export const opensItem = (link: Link) => link.status === 'active' && link.link_type !== 'UPLOAD';
 
-/** A used-up link admits nobody new, but stays open for the visitors that it has counted. */
+/** A used-up link admits no new visitors, but stays open for those that it has counted. */
 export const isFinishing = (link: Link) => link.status === 'active' && !!link.status_reason;
 
 /** A link with limits, recipients or a message was made for someone in particular. */

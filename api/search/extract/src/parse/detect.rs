@@ -90,19 +90,3 @@ fn is_message(text: &str) -> bool {
     let mut headers = text.split(['\r', '\n']).take_while(is_header);
     headers.any(|line| MESSAGE_HEADERS.iter().any(|name| line.starts_with(name)))
 }
-
-#[cfg(test)]
-mod tests {
-    use super::is_recording;
-
-    #[test]
-    fn recordings_are_told_from_text_and_other_binary_files() {
-        let noise = |start: &[u8]| [start, &[0, 1, 0x80, 0xfe, 0, 0, 3, 0xc0].repeat(200)].concat();
-        for start in [&b"\0\0\0\x18ftypmp42"[..], b"\x1a\x45\xdf\xa3", b"ID3\x04", b"OggS\0"] {
-            assert!(is_recording(&noise(start)), "{start:?}");
-        }
-        for other in [noise(b"7z\xbc\xaf\x27\x1c"), b"ID3 tags of the album".to_vec(), Vec::new()] {
-            assert!(!is_recording(&other), "{other:?}");
-        }
-    }
-}

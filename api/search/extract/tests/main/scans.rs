@@ -134,3 +134,14 @@ async fn content_rules_learn_of_a_page_that_was_pasted_into_a_document() {
         assert_eq!((read.text.trim(), read.skipped.is_some()), ("See below", is_page), "{size:?}");
     }
 }
+
+#[test]
+fn recordings_differ_from_text_and_other_binary_files() {
+    let noise = |start: &[u8]| [start, &[0, 1, 0x80, 0xfe, 0, 0, 3, 0xc0].repeat(200)].concat();
+    for start in [&b"\0\0\0\x18ftypmp42"[..], b"\x1a\x45\xdf\xa3", b"ID3\x04", b"OggS\0"] {
+        assert!(api_search_extract::is_recording(&noise(start)), "{start:?}");
+    }
+    for other in [noise(b"7z\xbc\xaf\x27\x1c"), b"ID3 tags of the album".to_vec(), Vec::new()] {
+        assert!(!api_search_extract::is_recording(&other), "{other:?}");
+    }
+}
