@@ -125,7 +125,6 @@ async fn fill_directories(
     Box::pin(copy_rows(&backup, &target)).await?;
     Box::pin(adopt_keys(world, source, &target, (encryption, root.as_ref()))).await?;
     let missing_credentials = target.read(credentials::missing).await?;
-    target.change(credentials::drop_keyless).await?;
     let keys = match root {
         Some(root) => Some(restore_keys(&target, root, cluster).await?),
         None => None,
@@ -147,6 +146,8 @@ async fn fill_directories(
         target.flush().await?;
     }
     target.change(move |tables| bootstrap(tables, origin)).await?;
+    // Only now, because the stored certificates decide whether their orders are paused.
+    target.change(credentials::drop_keyless).await?;
     if backup.summary.missing_chunks > 0 {
         // The cluster must not report itself healthy before it has recorded these losses.
         target.change(|tables| table::put::<ContentChecks>(tables, &(), &0)).await?;
