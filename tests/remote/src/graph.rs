@@ -166,6 +166,12 @@ impl Graph {
         Arc::clone(lock(&self.service).pause.insert(Arc::new(Barrier::new(2))))
     }
 
+    /// Refuses the delta tokens issued so far, as after a rollback. Later tokens work.
+    pub fn report_rollback(&self) {
+        let service = &mut *lock(&self.service);
+        service.rolled_back.extend(std::mem::take(&mut service.delta_pages).into_keys());
+    }
+
     /// Takes the violations so far, so that they do not fail the test.
     pub fn violations(&self) -> Vec<String> {
         std::mem::take(&mut lock(&self.service).violations)

@@ -113,8 +113,6 @@ fn a_rollback_is_remembered_until_a_run_has_handled_it() {
 #[test]
 fn a_rollback_while_the_node_is_down_deletes_nothing() {
     let (home, graph) = (tempfile::tempdir().unwrap(), Graph::start());
-    // An enumeration of one page sends no token, which could be refused.
-    graph.set_page_items(100);
     let mut server = node(home.path());
     let mut admin = Admin::new(&server);
     for name in ["kept.txt", "deleted.txt", "lost.txt"] {
@@ -126,7 +124,7 @@ fn a_rollback_while_the_node_is_down_deletes_nothing() {
         let start = server.kill();
         graph.delete(name);
         if name == "lost.txt" {
-            graph.inject(Fault::Resync(Resync::UploadDifferences));
+            graph.report_rollback();
         }
         server = start.ready();
         admin.token = server.token(ADMIN);

@@ -47,6 +47,9 @@ impl Service {
     }
 
     fn resync_error(&mut self, token: &str) -> Option<Value> {
+        if self.rolled_back.contains(token) {
+            return Some(json!({ "code": "resyncChangesUploadDifferences" }));
+        }
         let injected = self.faults.iter().find_map(|fault| match fault {
             Fault::Resync(resync) => Some(*resync),
             _ => None,

@@ -30,6 +30,8 @@ pub(super) struct Service {
     /// A path, and the permissions that it gets when the next upload session is created.
     pub(super) pending_grant: Option<(String, Vec<Value>)>,
     pub(super) pause: Option<Arc<Barrier>>,
+    /// The delta tokens from before a rollback.
+    pub(super) rolled_back: BTreeSet<String>,
     /// The next three are keyed by opaque tokens.
     pub(super) delta_pages: BTreeMap<String, DeltaPage>,
     pub(super) sessions: BTreeMap<String, Session>,
