@@ -18,7 +18,7 @@ use api_ops::meta::command::connector::ChangeAction;
 use api_ops::meta::table::connector::{
     Direction, ItemReaders, Readers, RunMode, SourceReaders, SyncRecord,
 };
-use api_ops::meta::table::item::ItemId;
+use api_ops::meta::table::item::{ItemId, Parent};
 use api_ops::meta::{TableError, table};
 use api_sync_core::split;
 
@@ -219,10 +219,13 @@ impl Pass<'_> {
         self.run.commit_all(changes).await.map(drop)
     }
 
-    /// Returns whether an item with imported permissions was private when it was removed.
-    pub(super) async fn was_private(&self, item: ItemId) -> Result<bool, Stop> {
+    /// Returns whether an item with imported permissions was private when it was removed from
+    /// this folder.
+    pub(super) async fn was_private(&self, item: ItemId, folder: Parent) -> Result<bool, Stop> {
         let row = self.stored_readers(vec![item]).await?.pop().flatten();
-        Ok(row.is_some_and(|row| row.readers.is_none() && row.content == PRIVATE))
+        Ok(row.is_some_and(|row| {
+            row.readers.is_none() && (row.parent, row.content) == (folder, PRIVATE)
+        }))
     }
 
     /// Returns those of the items that are marked as removed from the present source.

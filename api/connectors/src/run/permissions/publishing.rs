@@ -179,7 +179,7 @@ impl Pass<'_> {
             None if self.entry(path).is_ok() => false,
             None => {
                 let id = self.item(path)?.id;
-                self.was_private(id).await?
+                self.was_private(id, self.parent(path)?.parent).await?
                     || self.has_link_mark(id).await?
                     || self.is_folder_wider(permissions, path, acl.inherits).await?
             }
