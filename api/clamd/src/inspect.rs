@@ -182,7 +182,7 @@ impl Layer {
         }
     }
 
-    /// Reads a local file header, as in section 4.3.7 of PKWARE's APPNOTE.TXT.
+    /// Reads the local file header of a ZIP entry.
     fn read_zip_entry(&mut self, offset: u64, bytes: &[u8], findings: &mut Findings) {
         let Some(header) = bytes.first_chunk::<30>() else { return };
         let field = |at: usize| u16::from_le_bytes([header[at], header[at + 1]]);

@@ -150,7 +150,7 @@ fn devices_set_aside_a_file_that_newer_signatures_find_and_get_it_back_after_a_r
     office.ann.server.command(&["antivirus", "scan", "--again"]);
     wait_until_scanned(&office.ann.server);
     let notice = "found malware in late.txt, so it was moved to the local trash";
-    wait("the user is told", || fs::read_to_string(&log).is_ok_and(|log| log.contains(notice)));
+    wait("the user is notified", || fs::read_to_string(&log).is_ok_and(|log| log.contains(notice)));
     let ran = once.try_run(&["sync", "Team", "Team", "--once"]);
     assert!(ran.code == Some(3) && ran.errors.contains(notice), "{ran:?}");
     once.try_run(&["sync", "Team", "Team", "--once"]);

@@ -4,7 +4,7 @@
 //!    because a mistake would make an external link serve an unrelated file.
 //! 2. A new item has its folder's permissions, unless a fact ties it to a restricted item
 //!    ([`successor`]). A mistake would keep the item from its readers.
-//! 3. The temporary file of a save reaches nobody before the save ends ([`draft`]).
+//! 3. The temporary file of a save reaches no other user before the save ends ([`draft`]).
 //!
 //! Each is decided in the commit of the write. The first two need feature level 3, and the last 7.
 

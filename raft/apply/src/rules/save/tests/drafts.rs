@@ -1,4 +1,4 @@
-//! The temporary file of a save reaches nobody else, and an ordinary file reaches everyone.
+//! The temporary file of a save reaches no other user, and an ordinary file reaches everyone.
 
 use raft_meta::query::draft;
 use raft_schema::command::Command;
