@@ -376,7 +376,10 @@ impl Pass<'_> {
             let folders: Vec<ItemId> = match action {
                 Action::Delete => {
                     let above = upwards(split(recorded).0).filter_map(|at| records.get(at));
-                    let is_gone = |it: &ItemId| matches!(it, ItemId::Folder(id) if !live.contains(&Some(*id)));
+                    let is_gone = |it: &ItemId| match it {
+                        ItemId::Folder(id) => !live.contains(&Some(*id)),
+                        ItemId::File(_) => false,
+                    };
                     above.map(|row| row.0).filter(is_gone).collect()
                 }
                 Action::Create(_) => {

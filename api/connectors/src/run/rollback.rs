@@ -73,7 +73,7 @@ impl Run {
         Ok(())
     }
 
-    /// Takes both markers out of the records, so that the planner does not mistake them for folders.
+    /// Takes both markers out of the records, or the planner would mistake them for folders.
     pub(super) fn load_rollback(&self, target: &mut TargetTree) {
         target.records.retain(|(id, _)| *id != position_id());
         if let Some(position) = target.records.iter().position(|(id, _)| *id == marker_id()) {
