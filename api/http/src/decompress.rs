@@ -1,7 +1,7 @@
 //! Encoded request bodies. Some routes decode zstd, and any other coding is refused.
 //!
-//! A zstd body is one frame that declares its decoded size. It is decoded when the handler first reads
-//! it, so after authentication, and the handler sees none of it unless all of it is valid.
+//! A zstd body is one frame that declares its decoded size. It is decoded when the handler first
+//! reads it, so after authentication, and the handler sees none of it unless all of it is valid.
 
 use std::io;
 use std::sync::{Arc, OnceLock};

@@ -5,7 +5,7 @@
 //! | `responses.ndjson` | what the release returned for the sample |
 //! | `expiring.ndjson`, `credentials.json` | responses and tokens that hold at `written_at` |
 //! | `data/`, `backups/` | the sample's data directory and backup |
-//! | `encrypted/` | the same after encryption was turned on, with its keys and a `secrets.key_file` |
+//! | `encrypted/` | the same after encryption was turned on, with all its key files |
 //! | `tenant/`, `tenant.key` | the sample as a tenant archive |
 //! | `synced/`, `state.redb` | a folder of `scaidrive sync` and its state |
 //! | `interrupted/` | the same with held deletions and an open intent |
