@@ -58,7 +58,7 @@ tables! {
     LinkQuestions(955, "link_questions"): (TenantId, LinkId) => String,
         owner Tenant, tenant_archive Exported, where deleted_with Links[0, 1];
     /// The log index at which a link was used up. Its visitors get no item with a later revision.
-    /// A used-up link without a row serves nobody. Needs `feature::USED_UP_LINKS`.
+    /// A used-up link without a row serves no visitor. Needs `feature::USED_UP_LINKS`.
     LinkCutoffs(1110, "link_cutoffs"): (TenantId, LinkId) => u64,
         owner Tenant, tenant_archive Omitted, where deleted_with Links[0, 1];
 }

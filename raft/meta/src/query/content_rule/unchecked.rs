@@ -20,7 +20,7 @@ use crate::query::{Denied, link};
 
 /// The items that one search for unchecked files visits, and the files that one command confirms.
 pub const FILES_MAX: usize = 10_000;
-/// A sharer is told about one folder or file at most once in this time.
+/// A sharer is notified of one folder or file at most once in this time.
 const REPORT_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
 
 /// Returns whether a version needs no further confirmation. None does while it cannot be given.
@@ -153,7 +153,7 @@ pub fn sharer_to_tell(
     Ok(None)
 }
 
-/// Returns whether a sharer has recently been told about the unchecked files of a target.
+/// Returns whether a sharer has recently been notified of the unchecked files of a target.
 pub fn is_reported(
     tables: &dyn Reader,
     now: Timestamp,
