@@ -297,7 +297,7 @@ pub const ENCLOSED_LINKS: u32 = 7;
 pub const UNCHECKED_CONTENT: u32 = 7;
 /// Other users get a file after its virus scan, and the change feed reports verdicts.
 pub const PENDING_DELIVERY: u32 = 7;
-/// The temporary file of a WebDAV save reaches nobody who cannot read the document.
+/// The temporary file of a WebDAV save reaches only users who can read the document.
 pub const PRIVATE_TEMPORARY_FILES: u32 = 7;
 /// An administrator can list the files that were not scanned, and release one.
 pub const UNSCANNED_RELEASE: u32 = 7;

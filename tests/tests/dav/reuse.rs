@@ -1,4 +1,4 @@
-//! Uploads whose content matches a stored chunk with damage that nobody has noticed.
+//! Uploads whose content matches a stored chunk whose damage is not known yet.
 
 use std::fs;
 use std::os::unix::fs::FileExt;

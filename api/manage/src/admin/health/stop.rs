@@ -15,7 +15,7 @@ use crate::admin::cluster::ClusterLine;
 use crate::admin::status::{Status, status};
 use crate::state::ApiState;
 
-/// While one of these lasts, nobody knows what a node holds, or whether it would start again.
+/// While one of these lasts, it is unknown what a node holds, or whether it would start again.
 const BLOCKING: [ProblemKind; 4] = [
     ProblemKind::NoLeader,
     ProblemKind::ChunksLost,

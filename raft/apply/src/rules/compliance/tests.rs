@@ -259,7 +259,7 @@ fn an_export_contains_the_open_conflicts_of_a_held_file() {
 }
 
 #[test]
-fn an_export_is_complete_or_refused_after_a_conflict_is_resolved() {
+fn an_export_is_refused_once_one_of_its_conflicts_is_resolved() {
     for strategy in
         [ConflictStrategy::ServerWins, ConflictStrategy::ClientWins, ConflictStrategy::KeepBoth]
     {
@@ -271,13 +271,10 @@ fn an_export_is_complete_or_refused_after_a_conflict_is_resolved() {
         let Ok(CommandOutput::Conflicted { conflict, .. }) = stale else { panic!("{stale:?}") };
         let (id, until) = (hold(&mut tree, Subject::File(file)), tree.fixture.now);
         tree.fixture.pass(DAY);
+        assert_eq!(exported_sizes(&tree, id, until), [2, 3]);
         resolve(&mut tree, conflict, strategy);
         let viewer = tree.viewer(tree.fixture.root);
-        if held_files(&tree.fixture.tables, &viewer, (id, until), None).is_ok() {
-            assert_eq!(exported_sizes(&tree, id, until), [2, 3], "{strategy:?}");
-        } else {
-            assert_ne!(strategy, ConflictStrategy::ServerWins, "that keeps the content in place");
-        }
+        assert!(held_files(&tree.fixture.tables, &viewer, (id, until), None).is_err());
         assert_eq!(exported_sizes(&tree, id, tree.fixture.now), [2, 3], "{strategy:?}");
     }
 }

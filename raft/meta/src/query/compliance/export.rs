@@ -140,7 +140,7 @@ pub fn held_files(
             let Some(found) = table::get::<Conflicts>(tables, &(tenant, conflict))? else {
                 continue;
             };
-            require_unchanged(&found, &versions, until)?;
+            require_unchanged(&found, until)?;
             if let Some(row) = found.content.filter(|row| row.created_at <= until) {
                 let author = email(row.created_by)?;
                 versions.push(HeldVersion { number: 0, conflict: Some(conflict), author, row });
@@ -191,16 +191,10 @@ fn locate(
     }
 }
 
-/// Refuses to continue an export if a conflict that belongs in it has since left its file, for
-/// example as a copy that is newer than the export.
-fn require_unchanged(
-    conflict: &Conflict,
-    versions: &[HeldVersion],
-    until: Timestamp,
-) -> Result<(), Refusal> {
-    let was_open =
-        conflict.created_at <= until && conflict.resolved.is_some_and(|it| it.at > until);
-    if was_open && versions.iter().all(|version| version.row.created_at != conflict.created_at) {
+/// Refuses to continue an export if a conflict that belongs in it has been resolved. Its content is
+/// then a version that is newer than the export.
+fn require_unchanged(conflict: &Conflict, until: Timestamp) -> Result<(), Refusal> {
+    if conflict.created_at <= until && conflict.resolved.is_some_and(|it| it.at > until) {
         let rule = "a conflict of a held file was resolved since this export was created; create \
                     a new export";
         return Err(field::rule("id", rule));
