@@ -309,7 +309,7 @@ pub const REPLICATED_RECHECKS: u32 = 7;
 pub const WRAPPED_CREDENTIALS: u32 = 7;
 /// Users get mail when their password, second factor or app passwords change.
 pub const SECURITY_MAIL: u32 = 7;
-/// A connector checks every user who changed an item since its last run.
+/// A connector checks every editor of an item, and stores its position at SharePoint.
 pub const CONNECTOR_EDITORS: u32 = 7;
 /// An item in the trash stays hidden from a link when the linked folder loses a reader.
 pub const TRASHED_LINK_MARKS: u32 = 7;

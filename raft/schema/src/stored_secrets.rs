@@ -51,10 +51,10 @@ impl SecretOwner {
 /// Receives a secret, and may replace it.
 pub type SecretVisitor<'a> = &'a mut dyn FnMut(&SecretOwner, &mut SealedSecret);
 
-/// Declares the tables that hold secrets, each with the code that visits those of one row.
+/// Declares each table that holds secrets, with the code that visits those of one row.
 macro_rules! holders {
     ($found:ident: $($table:ty, |$key:pat_param, $row:ident| $body:expr;)*) => {
-        /// Returns the key ranges of the tables that can hold a secret.
+        /// Returns the key ranges of all tables that can hold a secret.
         pub fn ranges() -> Vec<KeyRange> {
             vec![$(range_of::<$table>(&())),*]
         }

@@ -61,7 +61,7 @@ pub(super) async fn get_file(
     let response = api_http::download::serve(&state, &open, &method, headers, disposition).await?;
     if method == Method::GET && response.status() == StatusCode::OK {
         let (files, id) = (state.ops.files(&request.call), request.grant.file);
-        // A viewer or a second editor server must not vouch for the session that holds the lock.
+        // A viewer or a second editor server must not confirm the session that holds the lock.
         if !files.stat_for_editor(id).await?.is_written_under_editor_lock() {
             files.set_editor_base(id, EditorBase::new(open.numbered.version.created_at)).await;
         }

@@ -67,7 +67,7 @@ fn profiles(cluster: &ClusterLine) -> impl Iterator<Item = Profile> {
     stored.chain(&cluster.profile).filter_map(|name| Profile::parse(name))
 }
 
-/// Whether the newest layout spreads shards over zones. A zone that is being emptied does not count.
+/// Whether the newest layout spreads shards over zones. A zone that is drained does not count.
 pub(super) fn spreads_over_zones(cluster: &ClusterLine) -> bool {
     let is_active = |node: &Node| {
         let mut drives =
