@@ -1,6 +1,5 @@
 //! Keeps a command that runs as root from locking the node's user out of a directory, and explains
 //! a failure after that has happened. Every file that `scaidrived` creates is private to its owner.
-#![expect(clippy::disallowed_methods, reason = "World has no owners of files")]
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -19,10 +18,12 @@ fn current_user() -> u32 {
     rustix::process::geteuid().as_raw()
 }
 
+#[expect(clippy::disallowed_methods, reason = "World knows no users")]
 fn owner_of(path: &Path) -> Option<u32> {
     fs::metadata(path).ok().map(|metadata| metadata.uid())
 }
 
+#[expect(clippy::disallowed_methods, reason = "World knows no users")]
 fn user_name(user: u32) -> Option<String> {
     let (accounts, id) = (fs::read_to_string("/etc/passwd").ok()?, user.to_string());
     let account = accounts.lines().find(|line| line.split(':').nth(2) == Some(&id))?;
@@ -34,7 +35,7 @@ pub(crate) fn in_data_dirs(
     settings: &Settings,
     run: impl FnOnce() -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    // The user who created the node owns this file, whoever owns the mount point.
+    // The user who created the node owns this file, unlike the mount point.
     if let Some(first) = settings.data_dirs.first() {
         refuse_root(first, owner_of(&first.join("raft/format")), current_user())?;
     }
@@ -79,6 +80,7 @@ fn explain(failure: Failure, folders: &[PathBuf], user: u32) -> Failure {
 }
 
 /// Returns a file or folder that is private to another user, and that user.
+#[expect(clippy::disallowed_methods, reason = "World knows no users")]
 fn find_foreign(folder: &Path, user: u32) -> Option<(PathBuf, u32)> {
     let mut paths = Vec::from_iter((user != ROOT).then(|| folder.to_owned()));
     for _ in 0..ENTRIES_MAX {

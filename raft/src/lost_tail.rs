@@ -25,7 +25,7 @@ use crate::wire::{Consensus, ConsensusReply, pack, unpack_reply};
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 enum Support {
     #[default]
-    Nobody,
+    NoCandidate,
     /// Those whose log reaches this entry.
     From(Option<LogId>),
 }
@@ -45,7 +45,7 @@ impl VoteGuard {
 }
 
 /// What the other voters have replied.
-struct Survey {
+struct PeerLogs {
     /// The end of the longest log.
     last: Option<LogId>,
     /// Whether that log has every committed entry, because a leader or all voters have replied.
@@ -55,7 +55,7 @@ struct Survey {
 
 /// Whether a request for a vote only asks where the log ends. No candidate has term 0, so nodes of
 /// every version reply to it without any effect.
-pub(crate) fn is_survey(vote: Vote) -> bool {
+pub(crate) fn is_log_query(vote: Vote) -> bool {
     vote.leader_id.term == 0
 }
 
@@ -65,7 +65,7 @@ impl Group {
         !self.space.is_exhausted() && self.vote_guard.supports(self.log.end().last)
     }
 
-    async fn survey(&self, timeout: Duration) -> Survey {
+    async fn query_logs(&self, timeout: Duration) -> PeerLogs {
         let voters = Voters::of(self.raft.metrics().borrow().membership_config.membership());
         let message = Consensus::Vote { vote: Vote::default().into(), last: None };
         let request = pack(*self.cluster.borrow(), &message);
@@ -90,7 +90,7 @@ impl Group {
         };
         let has_replied =
             |node| node == self.node || replies.iter().flatten().any(|reply| reply.0 == node);
-        Survey {
+        PeerLogs {
             last: replies.iter().flatten().filter_map(|(_, _, last)| *last).max(),
             is_complete: has_all || replies.iter().flatten().any(is_leader),
             has_quorum: voters.is_quorum(has_replied),
@@ -117,10 +117,14 @@ pub(crate) async fn run(weak: Weak<Group>) {
     while let Some(group) = weak.upgrade() {
         let settings = &group.settings;
         timeout = timeout.max(Duration::from_millis(settings.election_min_ms));
-        let survey = group.survey(timeout).await;
-        let is_waiting = group.log.had_torn_tail() && !survey.is_complete;
-        group.vote_guard.set(if is_waiting { Support::Nobody } else { Support::From(survey.last) });
-        if survey.has_quorum {
+        let logs = group.query_logs(timeout).await;
+        let is_waiting = group.log.had_torn_tail() && !logs.is_complete;
+        group.vote_guard.set(if is_waiting {
+            Support::NoCandidate
+        } else {
+            Support::From(logs.last)
+        });
+        if logs.has_quorum {
             quorum_since.get_or_insert(group.world.now());
         } else {
             timeout = backoff::next(timeout, settings.timeout());
@@ -134,7 +138,7 @@ pub(crate) async fn run(weak: Weak<Group>) {
                  entries does not respond; continuing without it"
             );
         }
-        if is_over || (survey.is_complete && group.log.end().last >= survey.last) {
+        if is_over || (logs.is_complete && group.log.end().last >= logs.last) {
             return group.vote_guard.set(Support::From(None));
         }
     }

@@ -12,7 +12,7 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
 
 use crate::group::Group;
 use crate::join::JoinParams;
-use crate::lost_tail::is_survey;
+use crate::lost_tail::is_log_query;
 use crate::types::{decode_entry, encode};
 use crate::wire::{Consensus, ConsensusReply, Control, ControlReply, unpack};
 
@@ -89,7 +89,7 @@ impl Group {
             }
             Consensus::Vote { vote, last } => {
                 let request = VoteRequest::new(vote.into(), last.map(Into::into));
-                if !is_survey(request.vote) && !self.vote_guard.supports(request.last_log_id) {
+                if !is_log_query(request.vote) && !self.vote_guard.supports(request.last_log_id) {
                     return Err(refuse("this node has restarted, and waits for a longer log"));
                 }
                 let reply = self.raft.vote(request).await.map_err(refuse)?;

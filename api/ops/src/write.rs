@@ -415,7 +415,7 @@ impl Ops {
     }
 }
 
-pub(crate) fn to_new_chunk(generation: Generation, stored: StoredChunk) -> NewChunk {
+fn to_new_chunk(generation: Generation, stored: StoredChunk) -> NewChunk {
     let stored_size = u32::try_from(stored.stored_size).unwrap_or(u32::MAX);
     let written = WrittenChunk { generation, stored_size, profile: stored.profile };
     NewChunk { hash: stored.hash, size: stored.size, written: Some(written) }

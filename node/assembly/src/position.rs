@@ -8,7 +8,7 @@
 //! restore creates a new Raft group, to which the earlier numbers do not apply.
 //!
 //! A snapshot of all drives passes that check. The cluster therefore also records its starts and
-//! stops, from which `apply` decides whether clients must be told that the data may be older.
+//! stops, from which `apply` decides whether clients must learn that the data may be older.
 
 use api_ops::Ops;
 use chunkstore::MetadataPosition;

@@ -15,7 +15,7 @@ use chunkstore::Payload;
 use node_base::{FileId, Sha256, ShareId, TenantId, UploadId, feature, limits};
 use raft_meta::access::Viewer;
 use raft_meta::command::maintenance::ReplaceUnreadable;
-use raft_meta::command::{FileDestination, ReencodedChunk, UploadCommand};
+use raft_meta::command::{FileDestination, ReencodedChunk, UploadCommand, WrittenChunk};
 use raft_meta::query::{self, chunk, level};
 use raft_meta::table::item::{ItemId, Items};
 use raft_meta::table::upload::Destination;
@@ -25,7 +25,6 @@ use super::check::needed_shards;
 use super::{ChunkHealth, LossOps, Record, examine};
 use crate::call::Call;
 use crate::error::OpError;
-use crate::write::to_new_chunk;
 
 /// The chunks that one command declares are read if they have at most this size together. That
 /// covers a file of one chunk, which is not read back when its upload completes.
@@ -97,12 +96,10 @@ impl LossOps<'_> {
         for (stored, (from, generation)) in
             ops.store.put_many(new).await.into_iter().zip(generations)
         {
-            let new = to_new_chunk(generation, stored?);
-            chunks.extend(new.written.map(|written| ReencodedChunk {
-                hash: new.hash,
-                from,
-                written,
-            }));
+            let stored = stored?;
+            let stored_size = u32::try_from(stored.stored_size).unwrap_or(u32::MAX);
+            let written = WrittenChunk { generation, stored_size, profile: stored.profile };
+            chunks.push(ReencodedChunk { hash: stored.hash, from, written });
         }
         let redundant = ops.propose_as_node(ReplaceUnreadable { tenant, chunks }).await?.0;
         drop(ticket);

@@ -195,7 +195,7 @@ fn a_request_for_the_status_brings_a_pending_scan_forward() {
         assert_eq!(pending(), 0);
         (1..=3).for_each(|node| cluster.store(node).0.request_scan());
         sim.sleep(Duration::from_secs(10)).await;
-        assert_eq!(pending(), 3, "nobody waits for the result");
+        assert_eq!(pending(), 3, "no operator waits for the result");
         for n in 0..10 {
             cluster.put(1 + n % 3, n, 5_000).await;
             cluster.on(1, |store| async move { store.node_summaries().await }).await;

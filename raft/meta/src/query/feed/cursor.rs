@@ -186,7 +186,7 @@ pub(super) fn read(
 }
 
 /// Returns whether this cluster issued the cursor, in the stream's current incarnation, after a
-/// change that the stream lacks. The tables must be current.
+/// change that the stream lacks. The replica must be current.
 pub(super) fn follows_lost_change(
     tables: &dyn Reader,
     tenant: TenantId,

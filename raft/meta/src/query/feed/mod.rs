@@ -297,7 +297,7 @@ pub fn read_cursor(
 }
 
 /// Returns whether a cursor proves that the cluster runs on an older copy of its data. No cursor
-/// that a client has invented or altered does. The tables must include every acknowledged write.
+/// that a client has invented or altered does. The read must be linearizable.
 ///
 /// # Errors
 /// Refused if the share does not exist.
