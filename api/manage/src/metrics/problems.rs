@@ -21,11 +21,8 @@ pub(super) fn write(page: &mut Page, health: &HealthReport) {
 pub(super) fn write_tolerance(page: &mut Page, health: &DetailedHealthReport, zones: usize) {
     page.gauge("zones", "Zones that the nodes are in; cluster-wide", zones);
     let help = "Further zones that can fail, with quorum kept and all files readable; \
-                cluster-wide. Absent with one zone";
-    page.metric("gauge", "scaidrive_tolerated_zone_failures", help);
-    if let Some(failures) = health.tolerated_zone_failures {
-        page.sample(&[], failures);
-    }
+                cluster-wide";
+    page.gauge("tolerated_zone_failures", help, health.tolerated_zone_failures.unwrap_or(0));
     let help = "Chunks that are stored in only one of several zones, nodes or drives; cluster-wide";
     page.gauge("single_copy_chunks", help, health.single_copy_chunks);
 }
