@@ -20,6 +20,8 @@ const MARKER: &str = "classified";
 /// Only marked content has this size, so it is recognized in the trash too.
 const MARKED_BYTES: usize = 30;
 const ACTIONS: usize = 25;
+/// A restriction would otherwise disable the links that the model follows.
+const KEEP_LINKS: &str = "--keep-links";
 
 struct Document {
     path: String,
@@ -91,9 +93,9 @@ impl<'a> Model<'a> {
             model.documents.push(Document { path: path.to_owned(), label });
         }
         for path in ["pay.txt", "hr", "plans/cuts.txt"] {
-            ann.cli.run(&["acl", "set", &at(path), &bob.email, "read", "--deny"]);
+            ann.cli.run(&["acl", "set", &at(path), &bob.email, "read", "--deny", KEEP_LINKS]);
         }
-        ann.cli.run(&["acl", "inherit", &at("board.txt"), "off"]);
+        ann.cli.run(&["acl", "inherit", &at("board.txt"), "off", KEEP_LINKS]);
         ann.cli.run(&["acl", "set", &at("board.txt"), &carol.email, "all"]);
         if seed.is_multiple_of(2) {
             let holds = "/enterprise/legal-holds";
@@ -207,7 +209,8 @@ impl<'a> Model<'a> {
         self.bob.call("GET", &self.ann.url(path), &[], "").expect(404);
         let item = if path.starts_with("hr/") { "hr" } else { path };
         let place = format!("{}:/{item}", self.ann.share);
-        self.ann.user.cli.run(&["acl", "set", &place, &self.bob.email, "read,write", "--deny"]);
+        let deny = ["acl", "set", &place, &self.bob.email, "read,write", "--deny", KEEP_LINKS];
+        self.ann.user.cli.run(&deny);
     }
 
     /// The document, or its folder, is deleted while a device has an edit of it.
