@@ -55,7 +55,9 @@ pub(crate) fn link(
         return print_json(&link);
     }
     print_line(&match (link.pending_issuer, link.issuer.zip(link.subject)) {
-        (Some(issuer), _) => format!("{email} will be linked at the next sign-in at {issuer}."),
+        (Some(issuer), _) => {
+            format!("{email} will be linked at the next sign-in at {issuer}, within 14 days.")
+        }
         (None, Some((issuer, subject))) => format!("{email} is linked to {subject} at {issuer}."),
         (None, None) => format!("{email} is not linked."),
     })
@@ -72,6 +74,7 @@ fn link_all(args: &LinkArgs, tenant: Option<&str>, admin: &AdminClient) -> Resul
     let LinkedAccounts { issuer, pending, already_linked, skipped } = result;
     let verb = if dry_run { "Would" } else { "Will" };
     print_line(&format!("{verb} be linked at the next sign-in at {issuer}: {pending}"))?;
+    print_line("A pending link expires after 14 days.")?;
     print_line(&format!("Already linked: {already_linked}"))?;
     print_line(&format!("Skipped partner and super administrators: {skipped}"))
 }

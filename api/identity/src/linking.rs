@@ -44,7 +44,8 @@ impl<'a> Linking<'a> {
 
     async fn statuses(&self, only: Option<UserId>) -> Result<Vec<LinkStatus>, OpError> {
         let (ops, tenant) = (&self.state.ops, self.tenant);
-        ops.read_linearizable(move |tables| account_link::statuses(tables, tenant, only)).await
+        let now = ops.world.wall();
+        ops.read_linearizable(move |tables| account_link::statuses(tables, now, tenant, only)).await
     }
 
     /// Returns the tenant's issuers, each with the highest role that it may sign in.

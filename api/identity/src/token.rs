@@ -288,6 +288,16 @@ impl Claims {
         }
     }
 
+    /// Returns whether the token names a client other than this one.
+    pub(crate) fn are_of_other_client(&self, client_id: &str) -> bool {
+        CLIENT_CLAIMS.iter().filter_map(|name| self.text(name)).any(|seen| seen != client_id)
+    }
+
+    /// Returns whether the token was requested for `/mcp`, and not only for the API's audience.
+    pub(crate) fn are_for_mcp(&self, audience: Option<&str>) -> bool {
+        self.audiences().iter().any(|seen| seen.ends_with("/mcp") && Some(*seen) != audience)
+    }
+
     /// When it stops being valid, leeway included.
     pub fn valid_until(&self) -> Timestamp {
         let seconds = self.0.get("exp").and_then(Value::as_f64).unwrap_or(0.0) as i64;

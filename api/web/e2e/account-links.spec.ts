@@ -41,7 +41,7 @@ test('linking all accounts, and one', async ({ page, startNode, createUser, issu
 
   await choose(page, 'Local User', 'Link to provider');
   const one = dialog(page, 'Link Local User to an identity provider');
-  await expect(one).toContainText(`Waiting for a sign-in at ${issuer}`);
+  await expect(one).toContainText(`Waiting up to 14 days for a sign-in at ${issuer}`);
   await checkScreen(page, 'link-one');
   await button(one, 'Cancel pending link').click();
   await expect(one).not.toContainText('Waiting');

@@ -9,6 +9,7 @@
 //!
 //! Never here: sockets, the terminal or other direct I/O, and rules about files.
 
+mod audit_mark;
 pub mod backup;
 pub mod check;
 mod drives;
@@ -45,6 +46,7 @@ use raft_apply::STATE_MACHINE;
 use raft_meta::command::{ClusterCommand, MaintenanceCommand};
 use raft_meta::{Command, CommandOutput, Proposal, TableError};
 
+use crate::audit_mark::AuditMark;
 use crate::drives::open_store;
 use crate::layout::LayoutWatcher;
 
@@ -163,6 +165,7 @@ pub struct Node {
     layout: LayoutWatcher,
     state: ApiState,
     acme: Option<Acme>,
+    audit_mark: AuditMark,
     /// Built on first use, because that takes milliseconds.
     router: OnceLock<Router>,
     /// How long the node reports that it is not ready before it stops.
@@ -259,7 +262,7 @@ impl Node {
         let raft =
             Raft::open(&world, identity.node, folder, &options, &STATE_MACHINE, levels).await?;
         let raft = Arc::new(raft);
-        let fatal = raft.fatal_error();
+        let (id, fatal) = (identity.node, raft.fatal_error());
         let duplicate = Box::pin(raft.advertise(addresses.cluster.clone())).await?;
         // `assemble` would wait forever if Raft stopped.
         let node = tokio::select! {
@@ -269,6 +272,7 @@ impl Node {
             node = Self::assemble(world, settings, addresses, release, identity, raft) => node?,
         };
         position::record(&node.ops).await;
+        Box::pin(node.audit_mark.set(&node.ops, id)).await?;
         Ok(node)
     }
 
@@ -334,7 +338,6 @@ impl Node {
             release,
         });
         let first_sign_in = first_sign_in(&state, cluster.first_tenant, first_dir).await?;
-        let drain_time = Duration::from_secs(settings.http.leave_seconds);
         Ok(Self {
             world,
             raft,
@@ -344,8 +347,9 @@ impl Node {
             layout,
             state,
             acme,
+            audit_mark: AuditMark::new(first_dir),
             router: OnceLock::new(),
-            drain_time,
+            drain_time: Duration::from_secs(settings.http.leave_seconds),
             first_sign_in,
         })
     }
@@ -431,8 +435,7 @@ impl Node {
         // Without a quorum, the last second's usage is not counted against the limits on API use.
         let _ =
             world.within(Duration::from_secs(1), Box::pin(ops.limits().report_budget_use())).await;
-        let _ =
-            world.within(Duration::from_secs(2), Box::pin(ops.audit().flush_audit_events())).await;
+        Box::pin(self.audit_mark.flush_and_remove(&ops)).await;
         background.stop();
         layout.stop();
         repair.abort();

@@ -18,8 +18,12 @@ struct Company {
 
 impl Company {
     fn new() -> Self {
+        Self::with_keys("audience = 'drive'")
+    }
+
+    fn with_keys(keys: &str) -> Self {
         let (site, (provider, issuer)) = (Site::new(), start_provider(&mut script(&["signer.js"])));
-        site.configure(&issuer, "", "audience = 'drive'");
+        site.configure(&issuer, "", keys);
         let server = site.start.ready();
         Self { admin: admin_token(&server), server, issuer, _provider: provider, _site: site }
     }
@@ -67,6 +71,32 @@ impl Company {
         let printed = self.server.command(&[&["user", "link", "--all", "--json"], flags].concat());
         let result: Value = serde_json::from_str(&printed).expect("JSON");
         ["pending", "already_linked", "skipped"].map(|field| result[field].clone())
+    }
+}
+
+#[test]
+fn another_applications_token_without_a_scope_can_only_read() {
+    let company = Company::with_keys(
+        "audience = 'drive'\nclient_id = 'own'\ndefault_scopes = 'files:write tenant:admin'",
+    );
+    company.sign_in("ann", "ann@example.com");
+    company.server.command(&["user", "role", "ann@example.com", "tenant_admin"]);
+    // The claims, and the statuses of a write and of an administrator's read.
+    let cases = [
+        (json!({"azp": "own"}), 201, 200),
+        (json!({}), 201, 200),
+        (json!({"azp": "assistant"}), 403, 403),
+        (json!({"client_id": "assistant", "scope": "openid email"}), 403, 403),
+        (json!({"azp": "own", "aud": ["drive", "https://drive.example/mcp"]}), 403, 403),
+        (json!({"azp": "scanner", "scope": "files:write"}), 201, 403),
+    ];
+    for (number, (mut claims, write, administer)) in cases.into_iter().enumerate() {
+        claims["sub"] = json!("ann");
+        let token = company.sign(&json!({"claims": claims}));
+        get(&company.server, &token, "/shares", 200);
+        let share = json!({"name": format!("Team {number}")});
+        call(&company.server, &token, "POST /shares", &share, write);
+        get(&company.server, &token, "/admin/users", administer);
     }
 }
 

@@ -31,13 +31,13 @@ impl Authenticator {
         &self,
         mut profile: Profile<'_>,
     ) -> Result<VerifiedToken, ApiError> {
-        let (settings, tenant) = (profile.settings(), profile.tenant);
+        let tenant = profile.tenant;
         let (user, external) = Box::pin(self.find_account(&mut profile)).await?;
         let default = if external.is_some() {
             Scopes::ALL
         } else {
             self.apply_groups(&mut profile, user).await?;
-            settings.default_scopes.as_deref().and_then(Scopes::parse).unwrap_or(Scopes::DEFAULT)
+            default_scopes(&profile)
         };
         let claims = &profile.claims;
         let scopes = Scopes::parse(&claims.scopes()).unwrap_or(default);
@@ -205,6 +205,17 @@ impl Authenticator {
             error => error.into(),
         })
     }
+}
+
+/// Returns the scopes of a user's token that names none. The user has agreed to nothing when
+/// another application, such as an assistant, gets such a token, so it can at most read.
+fn default_scopes(profile: &Profile<'_>) -> Scopes {
+    let (settings, claims) = (profile.settings(), &profile.claims);
+    let scopes = settings.default_scopes.as_deref().and_then(Scopes::parse);
+    let scopes = scopes.unwrap_or(Scopes::DEFAULT);
+    let is_foreign = settings.client_id.as_deref().is_some_and(|id| claims.are_of_other_client(id))
+        || claims.are_for_mcp(settings.audience.as_deref());
+    if is_foreign { scopes.capped_by(Scopes::READ_ONLY) } else { scopes }
 }
 
 fn identity_of(profile: &Profile<'_>) -> ExternalIdentity {

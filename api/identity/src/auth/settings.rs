@@ -61,7 +61,8 @@ pub struct IssuerSettings {
     /// users cannot choose their addresses.
     #[serde(default)]
     pub assume_email_verified: bool,
-    /// The scopes of a token that has no ScaiDrive scope, separated by spaces.
+    /// The scopes of a token that has no ScaiDrive scope, separated by spaces. A token of
+    /// another client than `client_id` gets at most `files:read` of them.
     #[serde(default)]
     pub default_scopes: Option<String>,
     /// Allows `http://` URLs, for an issuer on loopback only.

@@ -186,8 +186,9 @@ async fn history_to_set(
 /// Share a resource with users, groups and e-mail addresses
 ///
 /// Gives all recipients the role and notifies them, or changes nothing. On a share, they become
-/// members. A grant that a recipient already has on the resource is replaced. Requires
-/// `MANAGE_PERMISSIONS`, or `SHARE` in a share whose contributors can share.
+/// members. A grant that a recipient already has on the resource is replaced, but keeps its end
+/// date unless the request has one. Requires `MANAGE_PERMISSIONS`, or `SHARE` in a share whose
+/// contributors can share.
 #[route(post, path = "/sharing/{resource_type}/{resource_id}/grants", tag = "permissions",
     request_body = GrantsRequest,
     responses((status = 200, description = "The recipients.", body = CreatedGrants)))]

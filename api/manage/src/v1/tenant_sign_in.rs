@@ -186,7 +186,7 @@ async fn count_unlinked_accounts(
     let issuers = state.identity.configured_issuers(tenant);
     let emails = state.ops.query(&call, move |tables, viewer| {
         query::require_manager(tables, viewer, tenant)??;
-        Ok(lockout::unlinked_accounts(tables, tenant, &issuers)?)
+        Ok(lockout::unlinked_accounts(tables, viewer.now(), tenant, &issuers)?)
     });
     let mut accounts = UnlinkedAccounts::default();
     accounts.emails = emails.await?;

@@ -1,14 +1,15 @@
 //! Holds a node's audit events in memory and commits them in batches, so that a read never waits
-//! for Raft. A crash loses what is in here.
+//! for Raft. A crash loses what is in here, which the next start records.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use node_base::{Duration, Sha256, TenantId, Timestamp, feature};
+use node_base::{Duration, NodeId, Sha256, TenantId, Timestamp, feature};
 use raft_meta::command::audit::{BufferedEvent, RecordBatch};
 use raft_meta::query::{audit_log, level};
 use raft_meta::table::audit::{Category, Severity};
-use raft_meta::{Actor, Reader, SystemService, TableError};
+use raft_meta::table::people::Tenants;
+use raft_meta::{Actor, Reader, SystemService, TableError, table};
 use tokio::sync::Notify;
 
 use super::{AuditOps, NewEvent};
@@ -109,6 +110,28 @@ impl AuditOps<'_> {
             // Without a quorum the read goes on, and its event stays buffered.
             let _ = Box::pin(self.flush_audit_events()).await;
         }
+    }
+
+    /// Records in every tenant's log that a node has stopped with events that may be lost.
+    ///
+    /// # Errors
+    /// If the tenants cannot be read.
+    pub async fn record_interruption(self, node: NodeId) -> Result<(), OpError> {
+        let tenants = self.ops.read_local(|tables| table::some::<Tenants>(tables, &(), usize::MAX));
+        for (tenant,) in tenants.await? {
+            let event = NewEvent::warning(Category::Security, "audit.interrupted", tenant);
+            let actor = Actor::System(SystemService { tenant, name: "audit".to_owned() });
+            self.record_event(tenant, actor, event.with("node_id", node.0));
+        }
+        Ok(())
+    }
+
+    /// Returns whether every event that this node has buffered is committed.
+    pub fn is_buffer_empty(self) -> bool {
+        let buffer = self.ops.state::<AuditBuffer>();
+        let is_confirmed = buffer.unconfirmed.try_lock().is_ok_and(|batch| batch.is_none());
+        let queue = buffer.queue();
+        is_confirmed && queue.events.is_empty() && queue.dropped.is_empty()
     }
 
     /// Commits the events that this node has buffered so far. Cancelling it loses none.

@@ -133,7 +133,7 @@ pub(crate) struct NewGrants {
     /// Text for the recipients' notice
     #[arg(long, value_name = "TEXT")]
     pub(crate) message: Option<String>,
-    /// Last day of access in UTC, or the time at which it ends
+    /// Last day of access in UTC, or the time at which it ends [default: the present end, if any]
     #[arg(long, value_name = "DATE", value_parser = end)]
     pub(crate) until: Option<Time>,
     /// Let guests see earlier versions, comments and deleted items

@@ -262,7 +262,7 @@ pub struct GrantsRequest {
     /// Plain text for the recipients' notices, of at most 4,096 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
-    /// When access ends.
+    /// When access ends. Without it, a recipient's present end date stays.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Time>,
     /// Whether guests also see the versions, comments, activity and deleted items from before

@@ -10,12 +10,12 @@ import { Checkbox, Select, TextArea, TextField } from '../components/Field';
 import { toast } from '../components/Toast';
 import { itemUrl } from '../files/paths';
 import { useMyShares } from '../files/queries';
-import { formatDate } from '../format';
 import { refresh } from '../forms/Forms';
 import { type Choice, MultiPicker } from '../forms/Picker';
 import { formDeadline, formOptional, toDateField } from '../forms/values';
 import { grantsText as text, peopleText, sharingText } from '../messages';
-import { grantsOf } from './grants';
+import { describeEnds } from './ends';
+import { type Grant, grantsOf } from './grants';
 import { Recipients } from './Recipients';
 import { grantOptions, type GrantRole, roleFields } from './roles';
 import { ACCESS_KEYS, type Target } from './target';
@@ -30,15 +30,19 @@ function recipientsOf(choice: Choice): Choice[] {
 interface Outcome {
   created: Schemas['CreatedGrants'];
   requestedEnd: string | null;
+  /** The grants before the request. */
+  earlier: Grant[];
 }
 
 /** What the user must know or pass on after sharing. */
-function FollowUp({ target, created, requestedEnd }: Outcome & { target: Target }) {
-  const end = created.recipients[0]?.expires_at;
-  const isShortened = end && (!requestedEnd || Date.parse(end) < Date.parse(requestedEnd));
+function FollowUp({ target, created, requestedEnd, earlier }: Outcome & { target: Target }) {
   return (
     <>
-      {isShortened && <p className="notice">{text.shortened(formatDate(end))}</p>}
+      {describeEnds(created.recipients, requestedEnd, earlier).map((line) => (
+        <p key={line} className="notice">
+          {line}
+        </p>
+      ))}
       {created.warnings.map((rule) => (
         <p key={rule} className="notice notice-warning" role="status">
           {text.contentWarning(rule)}
@@ -78,6 +82,7 @@ export function AddPeople({ target, sharing }: { target: Target; sharing: Schema
         formOptional(form, 'message'),
         formDeadline(form, 'expires_at'),
       ];
+      const earlier = sharing.grants;
       const created = await shareIfConfirmed(target, () =>
         grantsOf(target).create({
           recipients,
@@ -90,7 +95,7 @@ export function AddPeople({ target, sharing }: { target: Target; sharing: Schema
       await refresh(ACCESS_KEYS);
       toast(created.has_mail ? text.sharedAndMailed : text.shared);
       setChosen([]);
-      return { created, requestedEnd: expires_at };
+      return { created, requestedEnd: expires_at, earlier };
     },
   });
   const add = (choice: Choice) =>

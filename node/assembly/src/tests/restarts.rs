@@ -38,3 +38,26 @@ fn only_a_crash_of_the_whole_cluster_changes_the_fingerprint() {
         assert!(!health.contains("rolled_back"), "{health}");
     });
 }
+
+#[test]
+fn the_audit_log_shows_a_crash_but_no_stop_that_has_lost_nothing() {
+    run(71, async |sim| {
+        let mut cluster = Cluster::of(sim, 3).await;
+        cluster.wait_for_voters(&[1, 2, 3]).await;
+        // The last node stops without a quorum.
+        for slot in &mut cluster.nodes {
+            let (world, node) = slot.take().unwrap();
+            on(&world, node.stop()).await.unwrap();
+        }
+        cluster.restart_all().await;
+        let path = "/enterprise/audit/events?action=audit.interrupted";
+        for number in 1..=3 {
+            let events = cluster.fetch(number, "GET", path, "").await;
+            assert!(events.contains(r#""total":0"#), "{events}");
+        }
+        cluster.crash(2);
+        cluster.nodes[1] = Some(start_at_levels(&cluster.sim, 2, None, LEVELS).await.unwrap());
+        let events = cluster.fetch(2, "GET", path, "").await;
+        assert!(events.contains(r#""total":1"#) && events.contains(r#""node_id":"2""#), "{events}");
+    });
+}

@@ -81,7 +81,13 @@ fn raise(txn: &mut Txn<'_>) -> Result<(), TableError> {
             if known == Some(2) && table::some::<Shares>(txn.reader(), &(), 2)?.len() == 2 {
                 table::put::<table::dav::MountNamesSince>(txn.tables, &(), &txn.now)?;
             }
-            table::put::<ActiveLevels>(txn.tables, &(), &lowest)
+            table::put::<ActiveLevels>(txn.tables, &(), &lowest)?;
+            // These rows get a version that only the new level can store.
+            let level = node_base::feature::SCIM_REVIEWS;
+            if known < Some(level) && lowest >= level {
+                super::people::account_link::date_pending_links(txn)?;
+            }
+            Ok(())
         }
         _ => Ok(()),
     }

@@ -10,7 +10,8 @@ use raft_schema::command::people::IdentityClaims;
 use raft_schema::field::{self, folded};
 use raft_schema::outcome::Refusal;
 use raft_schema::table::account_link::{
-    AccountLink, AccountLinks, DeletedAddresses, PendingLinks, UsersBySignInName, WantedAddresses,
+    AccountLink, AccountLinks, DeletedAddresses, PendingLink, PendingLinks, UsersBySignInName,
+    WantedAddresses,
 };
 use raft_schema::table::credential::ExternalIdentity;
 use raft_schema::table::directory_sync::DirectoryUsers;
@@ -148,6 +149,16 @@ fn holders(
     Ok(users)
 }
 
+/// Returns an account's pending link, unless it has expired.
+fn pending_link(
+    tables: &dyn Reader,
+    now: Timestamp,
+    key: (TenantId, UserId),
+) -> Result<Option<PendingLink>, TableError> {
+    let Some(row) = table::get::<PendingLinks>(tables, &key)? else { return Ok(None) };
+    Ok((row.is_recent(now) || level::active(tables)? < feature::SCIM_REVIEWS).then_some(row))
+}
+
 fn may_claim(
     tables: &dyn Reader,
     key: (TenantId, UserId),
@@ -155,7 +166,7 @@ fn may_claim(
     address: &str,
 ) -> Result<bool, TableError> {
     let Some(row) = live_user(tables, key)? else { return Ok(false) };
-    if let Some(pending) = table::get::<PendingLinks>(tables, &key)? {
+    if let Some(pending) = pending_link(tables, super::log_time(tables)?, key)? {
         return Ok(pending.issuer == issuer && pending.addresses.iter().any(|it| it == address));
     }
     // A provisioning key can set any user name, so one never claims an administrator.
@@ -286,6 +297,7 @@ pub struct LinkStatus {
 /// Returns the status of one account, or of all. The caller checks the administrator's role.
 pub fn statuses(
     tables: &dyn Reader,
+    now: Timestamp,
     tenant: TenantId,
     only: Option<UserId>,
 ) -> Result<Vec<LinkStatus>, TableError> {
@@ -310,7 +322,7 @@ pub fn statuses(
             user: key.1,
             role: row.admin_role,
             identity: link.map(|link| link.identity).or_else(|| identities.remove(&key.1)),
-            pending_issuer: table::get::<PendingLinks>(tables, &key)?.map(|row| row.issuer),
+            pending_issuer: pending_link(tables, now, key)?.map(|row| row.issuer),
         });
     }
     Ok(statuses)

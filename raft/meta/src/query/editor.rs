@@ -11,7 +11,7 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::denied::{self, Denied};
 use super::lock::{self, ShareLocks};
-use super::{children, directory};
+use super::{children, directory, guest};
 use crate::access::Viewer;
 
 /// A file, with what the viewer may do to it.
@@ -71,7 +71,8 @@ pub fn file(tables: &dyn Reader, viewer: &Viewer, id: FileId) -> Result<EditorFi
         version: file.version_id,
         written_at: version.created_at,
         editor_base: table::get::<EditorBases>(tables, &(tenant, ItemId::File(id)))?,
-        user_name: user.map(|user| user.display_name).unwrap_or_default(),
+        // The editor shows it to everyone who has the document open.
+        user_name: user.map(|user| guest::without_address(user.display_name)).unwrap_or_default(),
         can_write: viewer.mask(tables, &chain)?.contains(Permission::Write),
         can_create_sibling: viewer.mask(tables, &chain.parent())?.contains(Permission::Create),
         has_own_acl: table::has::<ItemsWithAcl>(tables, &(tenant, item.share, ItemId::File(id)))?,

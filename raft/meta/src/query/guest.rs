@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use node_base::{Duration, Permission, TenantId, Timestamp, UserId};
 use raft_schema::chain::Chain;
-use raft_schema::field::folded;
+use raft_schema::field::{self, folded};
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table;
 use raft_schema::table::acl::{Acls, AclsByTrustee, Effect, Entry, Target, Trustee};
@@ -155,6 +155,25 @@ pub fn may_see_name(
         }
     }
     Ok(false)
+}
+
+/// Returns a display name without the domain of an address. An account has its address as its name
+/// until someone sets one, and a guest must not learn other people's addresses.
+pub fn without_address(mut name: String) -> String {
+    if field::email("name", &name).is_ok() {
+        name.truncate(name.find('@').unwrap_or(name.len()));
+    }
+    name
+}
+
+/// Returns whether the viewer must not learn this user's address from a name.
+pub fn hides_address(viewer: &Viewer, user: UserId) -> bool {
+    viewer.is_guest() && user != viewer.user()
+}
+
+/// Returns a user's display name as the viewer may see it.
+pub fn shown_name(viewer: &Viewer, id: UserId, row: User) -> String {
+    if hides_address(viewer, id) { without_address(row.display_name) } else { row.display_name }
 }
 
 /// Returns when a guest that stays unused expires.

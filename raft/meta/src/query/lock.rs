@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use node_base::{Permission, ShareId, TenantId, Timestamp};
+use node_base::{Permission, ShareId, TenantId, Timestamp, feature};
 use raft_schema::chain::Chain;
 pub use raft_schema::command::lock::LockView;
 use raft_schema::outcome::Refusal;
@@ -16,7 +16,7 @@ use raft_schema::table::token::TokenLocks;
 use raft_schema::tables::{Reader, TableError};
 
 use super::denied::{self, Denied};
-use super::{item, token};
+use super::{guest, item, token};
 use crate::access::Viewer;
 use crate::query::tree::is_below;
 
@@ -124,7 +124,7 @@ pub fn refusal(
         && let Some(chain) = Chain::of_target(tables, viewer.tenant(), lock.target)?
         && viewer.mask(tables, &chain)?.contains(Permission::Read)
     {
-        holder = Some(holder_name(tables, viewer.tenant(), lock)?);
+        holder = Some(holder_name(tables, viewer, lock)?);
     }
     Ok(Refusal::FileLocked { holder, until: lock.expires_at })
 }
@@ -135,17 +135,23 @@ pub fn view(
     root: &Chain,
     lock: FileLock,
 ) -> Result<LockView, TableError> {
-    let holder_name = holder_name(tables, viewer.tenant(), &lock)?;
+    let holder_name = holder_name(tables, viewer, &lock)?;
     Ok(LockView { lock, holder_name, path: item::path(tables, viewer, root)? })
 }
 
 fn holder_name(
     tables: &dyn Reader,
-    tenant: TenantId,
+    viewer: &Viewer,
     lock: &FileLock,
 ) -> Result<String, TableError> {
-    let user = table::get::<Users>(tables, &(tenant, lock.holder))?;
-    Ok(user.map_or_else(|| "a deleted user".to_owned(), |user| user.display_name))
+    let Some(row) = table::get::<Users>(tables, &(viewer.tenant(), lock.holder))? else {
+        return Ok("a deleted user".to_owned());
+    };
+    // Logs below this level have the full name in their stored outcomes.
+    if table::level::active(tables)? < feature::ENCLOSED_LINKS {
+        return Ok(row.display_name);
+    }
+    Ok(guest::shown_name(viewer, lock.holder, row))
 }
 
 /// Reads the unexpired locks of one share. A limited or delegated token's locks end with it.

@@ -59,12 +59,13 @@ fn is_enabled(row: &User) -> bool {
 /// Returns the sorted addresses of the users whom requiring single sign-on locks out.
 pub fn unlinked_accounts(
     tables: &dyn Reader,
+    now: Timestamp,
     tenant: TenantId,
     configured: &[String],
 ) -> Result<Vec<String>, TableError> {
     let providers = Providers { own: sign_in::of_tenant(tables, tenant)?, configured };
     let mut emails = Vec::new();
-    for link in account_link::statuses(tables, tenant, None)? {
+    for link in account_link::statuses(tables, now, tenant, None)? {
         let key = (tenant, link.user);
         if link.role.is_none()
             && !providers.is_linked(&link)
@@ -219,7 +220,7 @@ impl AdministratorCheck<'_> {
 
     fn can_sign_in(&self, key: AccountKey, row: &User) -> Result<bool, TableError> {
         let (tables, (tenant, user)) = (self.tables, key);
-        let Some(link) = account_link::statuses(tables, tenant, Some(user))?.pop() else {
+        let Some(link) = account_link::statuses(tables, self.now, tenant, Some(user))?.pop() else {
             return Ok(false);
         };
         if self.providers.is_linked(&link) {

@@ -24,7 +24,8 @@ pub fn name(tables: &dyn Reader, viewer: &Viewer, id: &str) -> Result<Option<Str
         if !guest::may_see_name(tables, viewer, user)? {
             return Ok(None);
         }
-        return Ok(table::get::<Users>(tables, &(tenant, user))?.map(|row| row.display_name));
+        let row = table::get::<Users>(tables, &(tenant, user))?;
+        return Ok(row.map(|row| guest::shown_name(viewer, user, row)));
     }
     if let Ok(group) = id.parse::<GroupId>() {
         let row = people::group(tables, tenant, group)?.filter(|_| !viewer.is_guest());

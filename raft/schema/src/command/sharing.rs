@@ -14,7 +14,8 @@ pub const RECIPIENTS_MAX: usize = 100;
 commands! {
     pub enum SharingCommand in Command::Sharing {
         /// Gives all recipients the role and notifies them, or changes nothing. It replaces the
-        /// access that a recipient was given on this target before.
+        /// access that a recipient was given on this target before, and keeps its end unless
+        /// `expires_at` is set.
         ShareWith {
             target: Target,
             recipients: Vec<Recipient>,

@@ -1,12 +1,17 @@
 //! Maps identities at single sign-on providers to accounts. Address history keeps a token from
 //! claiming the account of another person with the same e-mail address.
 
-use node_base::{TenantId, Timestamp, UserId};
+use node_base::limits::CLOCK_SKEW_MAX;
+use node_base::{Duration, TenantId, Timestamp, UserId, feature};
 use serde::{Deserialize, Serialize};
 
 use super::credential::ExternalIdentity;
 use super::people::Users;
 use super::tables;
+use crate::format::{Initial, Upgrade, Upgraded};
+
+/// How long a pending link lasts. A provider may later give the address to another person.
+pub const PENDING_LINK_LIFETIME: Duration = Duration::from_secs(14 * 24 * 3_600);
 
 tables! {
     /// A row overrides every other entry of `UsersBySubject` for its user. An account that was
@@ -14,6 +19,7 @@ tables! {
     AccountLinks(325, "account_links"): (TenantId, UserId) => AccountLink,
         owner Tenant, tenant_archive Exported, where deleted_with Users[0, 1];
     PendingLinks(326, "pending_account_links"): (TenantId, UserId) => PendingLink,
+        in Upgraded<PendingLink>,
         owner Tenant, tenant_archive Exported, where deleted_with Users[0, 1];
     /// The principal name that a directory gives a user, in lower case.
     SignInNames(328, "sign_in_names"): (TenantId, UserId) => String,
@@ -46,4 +52,36 @@ pub struct PendingLink {
     /// The account's address and user names at that time, in lower case. A provisioning key can
     /// change them later, which must not redirect the link.
     pub addresses: Vec<String>,
+    /// Set from `feature::SCIM_REVIEWS`.
+    pub requested_at: Option<Timestamp>,
+}
+
+impl PendingLink {
+    /// Returns whether it is known to be recent. A reset of the clock can leave it in the future.
+    pub fn is_recent(&self, now: Timestamp) -> bool {
+        self.requested_at.is_some_and(|at| {
+            at <= now.after(CLOCK_SKEW_MAX) && now < at.after(PENDING_LINK_LIFETIME)
+        })
+    }
+}
+
+/// Version 1 of [`PendingLink`]. Frozen.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PendingLinkV1 {
+    issuer: String,
+    addresses: Vec<String>,
+}
+
+impl Upgrade for PendingLink {
+    type Previous = Initial<PendingLinkV1>;
+    const LEVEL: u32 = feature::SCIM_REVIEWS;
+
+    fn upgrade(PendingLinkV1 { issuer, addresses }: PendingLinkV1) -> Self {
+        Self { issuer, addresses, requested_at: None }
+    }
+
+    fn downgrade(&self) -> Option<PendingLinkV1> {
+        let Self { issuer, addresses, requested_at } = self.clone();
+        requested_at.is_none().then_some(PendingLinkV1 { issuer, addresses })
+    }
 }

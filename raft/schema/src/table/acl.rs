@@ -137,7 +137,8 @@ pub struct Entry {
     pub layer: u16,
     /// Set if the entry was copied from a share membership, whose role and expiry it follows.
     pub membership: Option<Membership>,
-    /// Only in an allow entry, from feature level 4. Every copy of the entry keeps it.
+    /// From feature level 4. Every copy of the entry keeps it. A deny entry has one only while it
+    /// is held for a group's former member.
     pub grant: Option<Grant>,
 }
 

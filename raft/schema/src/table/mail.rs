@@ -147,6 +147,27 @@ impl MailContent {
         }
     }
 
+    /// Returns whether it is queued for later when its class is over the allowance. A code would
+    /// expire, a notice waits outside the queue, and the sender of a welcome link is refused.
+    pub fn can_wait(&self) -> bool {
+        use super::account_code::AccountMail;
+        match self {
+            Self::Translated { content, .. }
+            | Self::LinkedItem { content, .. }
+            | Self::FromUser { content, .. } => content.can_wait(),
+            Self::LinkCode { .. }
+            | Self::Notice(_)
+            | Self::Account(AccountMail::Code { .. } | AccountMail::Welcome { .. }) => false,
+            Self::Account(_)
+            | Self::LinkActivity { .. }
+            | Self::LinkSummary(_)
+            | Self::Invitation { .. }
+            | Self::QuotaWarning(_)
+            | Self::BudgetWarning { .. }
+            | Self::IntegrationsPaused { .. } => true,
+        }
+    }
+
     pub fn is_code(&self) -> bool {
         self.class() == 0
     }

@@ -12,7 +12,7 @@ export const accountLinksText = {
     'Kontos zu verknüpfen.',
   notLinked: 'Dieses Konto ist nicht verknüpft.',
   linkedTo: (subject: string, issuer: string) => `Verknüpft mit ${subject} bei ${issuer}.`,
-  pendingAt: (issuer: string) => `Wartet auf eine Anmeldung bei ${issuer}.`,
+  pendingAt: (issuer: string) => `Wartet bis zu 14 Tage auf eine Anmeldung bei ${issuer}.`,
   cancelPending: 'Verknüpfung abbrechen',
   passwords:
     'Dateien und Berechtigungen bleiben erhalten. Nach der Verknüpfung behalten nur ' +

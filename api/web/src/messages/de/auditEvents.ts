@@ -14,6 +14,7 @@ export const auditEventsText = {
   'app_password.created': 'App-Passwort erstellt',
   'app_password.revoked': 'App-Passwort widerrufen',
   'audit.events_dropped': 'Audit-Ereignisse verworfen',
+  'audit.interrupted': 'Nach einem Absturz können Audit-Ereignisse fehlen',
   'audit.settings_updated': 'Audit-Einstellungen geändert',
   'backup.cancelled': 'Sicherung abgebrochen',
   'backup.completed': 'Sicherung abgeschlossen',

@@ -6,6 +6,7 @@ export const grantsText = {
   shared: 'Geteilt. Die Empfänger werden in der App benachrichtigt.',
   sharedAndMailed: 'Geteilt. Die Empfänger werden benachrichtigt.',
   shortened: (date: string) => `Der Zugriff endet mit Ihrem eigenen: ${date}.`,
+  endKept: (name: string, date: string) => `Der Zugriff für ${name} endet weiterhin: ${date}.`,
   contentWarning: (rule: string) => `Diese Datei entspricht der Inhaltsregel „${rule}“.`,
   guest: 'Gast',
   sharedBy: (name: string, date: string) => `Geteilt von ${name} am ${date}`,

@@ -9,7 +9,7 @@ export const accountLinksText = {
   subjectHint: 'Leave empty to link the next sign-in with this account’s verified e-mail address.',
   notLinked: 'This account is not linked.',
   linkedTo: (subject: string, issuer: string) => `Linked to ${subject} at ${issuer}.`,
-  pendingAt: (issuer: string) => `Waiting for a sign-in at ${issuer}.`,
+  pendingAt: (issuer: string) => `Waiting up to 14 days for a sign-in at ${issuer}.`,
   cancelPending: 'Cancel pending link',
   passwords: 'Files and permissions stay. Once linked, only administrators keep their password.',
   counts: (linked: string, pending: string, unlinked: string) =>

@@ -14,6 +14,7 @@ export const auditEventsText = {
   'app_password.created': 'App password created',
   'app_password.revoked': 'App password revoked',
   'audit.events_dropped': 'Audit events dropped',
+  'audit.interrupted': 'Audit events may be missing after a crash',
   'audit.settings_updated': 'Audit settings updated',
   'backup.cancelled': 'Backup cancelled',
   'backup.completed': 'Backup completed',

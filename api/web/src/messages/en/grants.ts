@@ -5,6 +5,7 @@ export const grantsText = {
   shared: 'Shared. The recipients get a notice in the app.',
   sharedAndMailed: 'Shared. The recipients are notified.',
   shortened: (date: string) => `Their access ends with yours, on ${date}.`,
+  endKept: (name: string, date: string) => `Access for ${name} still ends on ${date}.`,
   contentWarning: (rule: string) => `This file matches the content rule “${rule}”.`,
   guest: 'Guest',
   sharedBy: (name: string, date: string) => `Shared by ${name} on ${date}`,

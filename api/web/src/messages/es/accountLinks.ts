@@ -12,7 +12,7 @@ export const accountLinksText = {
     'esta cuenta.',
   notLinked: 'Esta cuenta no está vinculada.',
   linkedTo: (subject: string, issuer: string) => `Vinculada a ${subject} en ${issuer}.`,
-  pendingAt: (issuer: string) => `Esperando un inicio de sesión en ${issuer}.`,
+  pendingAt: (issuer: string) => `Esperando hasta 14 días un inicio de sesión en ${issuer}.`,
   cancelPending: 'Cancelar vínculo pendiente',
   passwords:
     'Los archivos y permisos se conservan. Tras la vinculación, solo los administradores ' +

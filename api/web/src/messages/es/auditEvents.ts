@@ -14,6 +14,7 @@ export const auditEventsText = {
   'app_password.created': 'Contraseña de aplicación creada',
   'app_password.revoked': 'Contraseña de aplicación revocada',
   'audit.events_dropped': 'Eventos de auditoría descartados',
+  'audit.interrupted': 'Pueden faltar eventos de auditoría tras un fallo',
   'audit.settings_updated': 'Ajustes de auditoría actualizados',
   'backup.cancelled': 'Copia cancelada',
   'backup.completed': 'Copia completada',

@@ -6,6 +6,7 @@ export const grantsText = {
   shared: 'Compartido. Los destinatarios reciben un aviso en la aplicación.',
   sharedAndMailed: 'Compartido. Se avisa a los destinatarios.',
   shortened: (date: string) => `Su acceso termina con el tuyo, el ${date}.`,
+  endKept: (name: string, date: string) => `El acceso de ${name} sigue terminando el ${date}.`,
   contentWarning: (rule: string) => `Este archivo coincide con la regla de contenido «${rule}».`,
   guest: 'Invitado',
   sharedBy: (name: string, date: string) => `Compartido por ${name} el ${date}`,

@@ -12,7 +12,7 @@ export const accountLinksText = {
     'vérifiée.',
   notLinked: 'Ce compte n’est pas lié.',
   linkedTo: (subject: string, issuer: string) => `Lié à ${subject} sur ${issuer}.`,
-  pendingAt: (issuer: string) => `En attente d’une connexion sur ${issuer}.`,
+  pendingAt: (issuer: string) => `Jusqu’à 14 jours d’attente d’une connexion sur ${issuer}.`,
   cancelPending: 'Annuler la liaison en attente',
   passwords:
     'Les fichiers et autorisations sont conservés. Après la liaison, seuls les ' +

@@ -14,6 +14,7 @@ export const auditEventsText = {
   'app_password.created': 'Mot de passe d’application créé',
   'app_password.revoked': 'Mot de passe d’application révoqué',
   'audit.events_dropped': 'Événements d’audit perdus',
+  'audit.interrupted': 'Des événements d’audit peuvent manquer après une panne',
   'audit.settings_updated': 'Paramètres d’audit modifiés',
   'backup.cancelled': 'Sauvegarde annulée',
   'backup.completed': 'Sauvegarde terminée',

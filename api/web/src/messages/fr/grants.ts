@@ -6,6 +6,7 @@ export const grantsText = {
   shared: 'Partagé. Les destinataires sont avertis dans l’application.',
   sharedAndMailed: 'Partagé. Les destinataires sont avertis.',
   shortened: (date: string) => `Leur accès prend fin avec le vôtre, le ${date}.`,
+  endKept: (name: string, date: string) => `L’accès de ${name} prend toujours fin le ${date}.`,
   contentWarning: (rule: string) =>
     `Ce fichier correspond à la règle de contenu «\u00a0${rule}\u00a0».`,
   guest: 'Invité',

@@ -12,7 +12,7 @@ export const accountLinksText = {
     'koppelen.',
   notLinked: 'Dit account is niet gekoppeld.',
   linkedTo: (subject: string, issuer: string) => `Gekoppeld aan ${subject} bij ${issuer}.`,
-  pendingAt: (issuer: string) => `Wacht op een login bij ${issuer}.`,
+  pendingAt: (issuer: string) => `Wacht maximaal 14 dagen op een login bij ${issuer}.`,
   cancelPending: 'Koppelverzoek annuleren',
   passwords:
     'Bestanden en rechten blijven behouden. Na het koppelen houden alleen beheerders hun ' +

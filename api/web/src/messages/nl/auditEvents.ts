@@ -14,6 +14,7 @@ export const auditEventsText = {
   'app_password.created': 'App-wachtwoord gemaakt',
   'app_password.revoked': 'App-wachtwoord ingetrokken',
   'audit.events_dropped': 'Auditgebeurtenissen weggevallen',
+  'audit.interrupted': 'Na een crash kunnen auditgebeurtenissen ontbreken',
   'audit.settings_updated': 'Auditinstellingen gewijzigd',
   'backup.cancelled': 'Back-up geannuleerd',
   'backup.completed': 'Back-up voltooid',

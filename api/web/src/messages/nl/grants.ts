@@ -6,6 +6,7 @@ export const grantsText = {
   shared: 'Gedeeld. De ontvangers krijgen een melding in de app.',
   sharedAndMailed: 'Gedeeld. De ontvangers krijgen bericht.',
   shortened: (date: string) => `Hun toegang eindigt met die van jou, op ${date}.`,
+  endKept: (name: string, date: string) => `De toegang van ${name} eindigt nog steeds op ${date}.`,
   contentWarning: (rule: string) => `Dit bestand voldoet aan de inhoudsregel ‘${rule}’.`,
   guest: 'Gast',
   sharedBy: (name: string, date: string) => `Gedeeld door ${name} op ${date}`,

@@ -343,8 +343,12 @@ fn redeem_link(
         CodeKind::FromAdministrator(user) => ("passed_on_link", user, None),
         CodeKind::FromInviter(user) => ("passed_on_link", Some(user), Some(user)),
     };
-    // An administrator's link is a reset, and a mailed code is the user's own change.
-    if link.kind != CodeKind::Verified || codes::state(txn.reader(), key)?.password_set_by.is_some()
+    // A thief may have changed the password. Only a guest's first password replaces none.
+    let is_reset =
+        txn.level()? >= feature::SECURITY_MAIL && table::has::<Passwords>(txn.reader(), &key)?;
+    if is_reset
+        || link.kind != CodeKind::Verified
+        || codes::state(txn.reader(), key)?.password_set_by.is_some()
     {
         credential::revoke_app_passwords(txn, key.0, key.1)?;
     }

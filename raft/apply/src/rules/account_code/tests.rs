@@ -1,6 +1,6 @@
 //! The limits of codes and links, and who may get them.
 
-use node_base::{Duration, Role, UserId};
+use node_base::{Duration, Role, UserId, feature, sha256};
 use raft_meta::query;
 use raft_meta::query::account_code::{code_digest, link_digest};
 use raft_meta::query::user_import::{Importer, plan};
@@ -10,6 +10,7 @@ use raft_schema::command::account::{
     RedeemCode, RedeemLink, SendCode, WelcomeOutcome,
 };
 use raft_schema::command::audit::ClientInfo;
+use raft_schema::command::credential::{CreateAppPassword, NewCredential};
 use raft_schema::command::identity::SetPassword;
 use raft_schema::command::mail::SetSender;
 use raft_schema::command::people::{LinkAccount, SetSuspended, UpdateUser};
@@ -18,6 +19,7 @@ use raft_schema::command::{TypedCommand, TypedOutput};
 use raft_schema::outcome::Refusal;
 use raft_schema::table;
 use raft_schema::table::account_code::{AccountMail, CODE_LIFETIME, LINK_LIFETIME};
+use raft_schema::table::cluster::ActiveLevels;
 use raft_schema::table::mail::{MailAllowance, MailAllowances, MailContent, MailQueue};
 use raft_schema::table::people::{AdminRole, Principal};
 
@@ -136,6 +138,30 @@ fn a_users_code_leads_only_to_a_new_password() {
         [false, true, false]
     );
     assert_eq!(query::identity::password_epoch(&f.tables, tenant, ann).unwrap(), 2);
+}
+
+#[test]
+fn a_forgotten_password_takes_the_app_passwords_with_it() {
+    for (level, is_kept) in [(feature::SECURITY_MAIL, false), (feature::SECURITY_MAIL - 1, true)] {
+        let mut f = with_mail();
+        table::put::<ActiveLevels>(&mut f.tables, &(), &level).unwrap();
+        let (ann, bob) = (f.ann, f.bob);
+        f.allow_password(bob);
+        let digests = [ann, bob].map(|user| {
+            let (name, digest) = ("Phone".to_owned(), sha256(&user.to_bytes()));
+            let new = NewCredential { name, digest, scopes: None, expires_at: None };
+            run(&mut f, Some(user), CreateAppPassword { new }).unwrap();
+            digest
+        });
+        let work = |f: &Fixture| {
+            digests.map(|it| query::credential::by_digest(&f.tables, it).unwrap().is_some())
+        };
+        let code = send(&mut f, ann).unwrap();
+        guess(&mut f, ann, &code);
+        assert_eq!(work(&f), [true, true], "anyone can ask for a code");
+        assert!(redeem(&mut f, ann, 9));
+        assert_eq!(work(&f), [is_kept, true]);
+    }
 }
 
 #[test]

@@ -11,7 +11,7 @@ use std::ops::ControlFlow;
 
 use node_base::{Duration, ShareId, TenantId, Timestamp, UserId, backoff, feature};
 use raft_meta::query;
-use raft_meta::query::mail::{current_allowance, is_open};
+use raft_meta::query::mail::{HOUR, HOURLY_MAX, current_allowance, is_open};
 use raft_schema::caller::Caller;
 use raft_schema::command::mail::{DeliveryResult, MailCommand};
 use raft_schema::outcome::{CommandOutput, Refusal};
@@ -19,8 +19,8 @@ use raft_schema::table;
 use raft_schema::table::account_code::{AccountKey, AccountMail, SecurityChange};
 use raft_schema::table::acl::Target;
 use raft_schema::table::mail::{
-    Mail, MailAllowances, MailContent, MailCounters, MailKey, MailQueue, MailSenders, QueuedMail,
-    UsageWarning,
+    Mail, MailAllowance, MailAllowances, MailContent, MailCounters, MailKey, MailQueue,
+    MailSenders, QueuedMail, UsageWarning,
 };
 use raft_schema::table::notice::DIRECT_MAIL;
 use raft_schema::table::people::{AdminRole, Principal, User, UserStatus, Users};
@@ -81,8 +81,15 @@ fn is_withheld(txn: &Txn<'_>, mail: &Mail) -> Result<bool, TableError> {
         || (super::import::is_active(txn) && !is_asked_for))
 }
 
+/// Returns when a message beyond the allowance is due. The backlog leaves at the hourly rate.
+fn next_turn(allowance: MailAllowance, now: Timestamp) -> Timestamp {
+    let is_spent = allowance.accepted >= HOURLY_MAX;
+    let start = if is_spent { allowance.hour_started_at.after(HOUR) } else { now };
+    start.after(HOUR / HOURLY_MAX * allowance.queued)
+}
+
 /// Queues a message. Returns false if mail is not configured, the message is withheld, or the
-/// tenant is over its allowance.
+/// tenant is over its allowance and the message cannot wait.
 pub(crate) fn enqueue(
     txn: &mut Txn<'_>,
     tenant: TenantId,
@@ -95,7 +102,9 @@ pub(crate) fn enqueue(
     let class = (tenant, mail.content.class());
     let mut allowance = current_allowance(txn.reader(), txn.now, class)?;
     let mut totals = query::mail::totals(txn.reader())?;
-    let is_accepted = is_open(allowance);
+    let is_late = !is_open(allowance);
+    let is_accepted =
+        !is_late || (mail.content.can_wait() && txn.level()? >= feature::SECURITY_MAIL);
     if is_accepted {
         // A visitor is waiting for a code, so it goes before any backlog. A notice to one user may
         // be a guest's invitation, and comes next.
@@ -105,6 +114,7 @@ pub(crate) fn enqueue(
             MailContent::LinkSummary(summary) => summary.until.after(SUMMARY_DELAY),
             _ => txn.now,
         };
+        let due = if is_late { due.max(next_turn(allowance, txn.now)) } else { due };
         // A notice has its own author, and a code needs no reply.
         let is_personal = matches!(
             mail.content,
@@ -194,7 +204,7 @@ pub(super) fn discard_notices(tables: &mut dyn Writer) -> Result<(), TableError>
     Ok(())
 }
 
-/// Queues an invitation. If there is no room for it, the user who sends it gets a notice.
+/// Queues an invitation. If it is not accepted, the user who sends it gets a notice.
 pub(crate) fn invite(
     txn: &mut Txn<'_>,
     (tenant, share): (TenantId, ShareId),

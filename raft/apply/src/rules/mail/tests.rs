@@ -1,9 +1,10 @@
-use node_base::{Duration, Role};
+use node_base::{Duration, Role, feature};
 use raft_meta::query::mail::{self, HOUR, HOURLY_MAX, QUEUED_MAX};
 use raft_schema::command::mail::{DeliveryResult, Enqueue, SetSender, Settle};
 use raft_schema::command::{Command, ShareCommand, TypedCommand};
 use raft_schema::outcome::CommandOutput;
 use raft_schema::table;
+use raft_schema::table::cluster::ActiveLevels;
 use raft_schema::table::mail::{
     LinkActivity, Mail, MailAllowance, MailAllowances, MailContent, MailKey,
 };
@@ -15,6 +16,13 @@ use crate::fixture::Fixture;
 fn configured() -> Fixture {
     let mut fixture = Fixture::new();
     fixture.run_node(SetSender { is_configured: true }.into_command()).unwrap();
+    fixture
+}
+
+/// Returns a cluster that drops what its queue has no room for.
+fn at_earlier_level() -> Fixture {
+    let mut fixture = configured();
+    table::put::<ActiveLevels>(&mut fixture.tables, &(), &(feature::SECURITY_MAIL - 1)).unwrap();
     fixture
 }
 
@@ -81,7 +89,7 @@ fn the_backoff_doubles_up_to_a_cap_and_a_repeated_result_counts_once() {
 
 #[test]
 fn a_flood_of_notifications_is_bounded_and_leaves_room_for_codes() {
-    let mut fixture = configured();
+    let mut fixture = at_earlier_level();
     for _ in 0..HOURLY_MAX / QUEUED_MAX {
         assert!((0..QUEUED_MAX).all(|_| enqueue(&mut fixture, activity())));
         assert!(!enqueue(&mut fixture, activity()));
@@ -98,7 +106,7 @@ fn a_flood_of_notifications_is_bounded_and_leaves_room_for_codes() {
 
 #[test]
 fn the_sender_learns_of_an_invitation_that_the_queue_has_no_room_for() {
-    let mut fixture = configured();
+    let mut fixture = at_earlier_level();
     let (tenant, ann) = (fixture.tenant, fixture.ann);
     let share = fixture.project(ann, "Invited");
     let nearly_full = MailAllowance { queued: QUEUED_MAX - 1, ..MailAllowance::default() };
@@ -113,4 +121,32 @@ fn the_sender_learns_of_an_invitation_that_the_queue_has_no_room_for() {
     let notices: Vec<_> = notices.into_iter().map(|(key, row)| (key.1, row.kind)).collect();
     let address = "late@example.net".to_owned();
     assert_eq!(notices, [(Principal::User(ann), NoticeKind::Undelivered { address })]);
+}
+
+#[test]
+fn mail_beyond_the_allowance_waits_its_turn_unless_it_is_a_code() {
+    let paused = MailContent::IntegrationsPaused { source: "bob@example.org".to_owned() };
+    let invitation = MailContent::Invitation {
+        inviter: "Ann".to_owned(),
+        share_name: "Work".to_owned(),
+        role: Role::Reader,
+        message: None,
+        expires_at: node_base::Timestamp::MAX,
+    };
+    // What is queued, what was accepted in this hour, and how long the next message waits.
+    let cases =
+        [(QUEUED_MAX - 1, 0, Duration::ZERO), (QUEUED_MAX, 0, HOUR / 2), (0, HOURLY_MAX, HOUR)];
+    for content in [invitation, paused, activity(), code()] {
+        for (queued, accepted, wait) in cases {
+            let mut fixture = configured();
+            let allowance = MailAllowance { queued, accepted, hour_started_at: fixture.now };
+            let class = (fixture.tenant, content.class());
+            table::put::<MailAllowances>(&mut fixture.tables, &class, &allowance).unwrap();
+            let is_queued = enqueue(&mut fixture, content.clone());
+            assert_eq!(is_queued, wait.is_zero() || !content.is_code(), "{content:?}");
+            if is_queued {
+                assert_eq!(first(&fixture).0.since(fixture.now), wait, "{content:?}");
+            }
+        }
+    }
 }

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use node_base::{TenantId, UserId, limits};
+use node_base::{TenantId, UserId, feature, limits};
 use raft_meta::query::account_link::{self, AddressConflict, Resolution};
 use raft_schema::command::people::{IdentityClaims, LINKS_MAX};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
@@ -167,11 +167,21 @@ fn allow_claim(
     addresses.extend(profile.map(|profile| field::folded(&profile.user_name)));
     addresses.extend(table::get::<SignInNames>(txn.reader(), &key)?);
     let payload = vec![("issuer", issuer.to_owned())];
-    let pending = PendingLink { issuer: issuer.to_owned(), addresses };
+    let requested_at = (txn.level()? >= feature::SCIM_REVIEWS).then_some(txn.now);
+    let pending = PendingLink { issuer: issuer.to_owned(), addresses, requested_at };
     table::put::<PendingLinks>(txn.tables, &key, &pending)?;
     let draft = Draft::warning(Category::Admin, "user.link_requested", key.1, payload);
     audit::record(txn, key.0, draft)?;
     Ok(CommandOutput::Done)
+}
+
+/// Starts the lifetime of the pending links of earlier releases, which recorded no time.
+pub(crate) fn date_pending_links(txn: &mut Txn<'_>) -> Result<(), TableError> {
+    for (key, row) in table::all::<PendingLinks>(txn.reader(), &())? {
+        let row = PendingLink { requested_at: Some(txn.now), ..row };
+        table::put::<PendingLinks>(txn.tables, &key, &row)?;
+    }
+    Ok(())
 }
 
 pub(super) fn link_many(

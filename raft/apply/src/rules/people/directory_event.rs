@@ -14,6 +14,7 @@ use raft_schema::table::provisioning::{EventClock, EventClocks, GroupProfiles};
 use raft_schema::{field, table};
 
 use super::{group, provisioning, user};
+use crate::rules::permission::denials;
 use crate::rules::{Abort, Txn};
 
 /// Where an event comes from, and the provider's time of it.
@@ -217,6 +218,9 @@ fn change_membership(
     let group = query::provisioning::group_by_external_id(txn.reader(), origin.tenant, group)?;
     match (group, live_user(txn, origin, subject)?) {
         (Some(group), Some(user)) => {
+            if !is_member {
+                denials::hold_for_leavers(txn, (origin.tenant, group), &[user])?;
+            }
             provisioning::set_membership(txn, origin.tenant, group, user, is_member)?;
             Ok(true)
         }

@@ -144,6 +144,7 @@ pub(super) fn destroy(
         )
         .into());
     }
+    permission::denials::keep_held(txn, (tenant, group))?;
     permission::denials::pass_to_members(txn, tenant, group, &users)?;
     let links = permission::LinkWatch::of_tenant(txn, tenant)?;
     for user in users {
@@ -228,7 +229,6 @@ pub(crate) fn leave(
     announce(txn, tenant, &touched, GroupChange { user, group, was_in: true })?;
     let payload = vec![("user_id", user.to_string())];
     let mut draft = Draft::info(Category::Admin, "group.member_removed", group, payload);
-    // A provider may be emptying the group to delete it, which looks like any other removal.
     let lifted = permission::denials::find_lifted(txn, (tenant, group), user, ACLS_MAX)?;
     if !lifted.is_empty() {
         draft.severity = Severity::Warning;

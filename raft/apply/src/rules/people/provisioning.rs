@@ -16,7 +16,7 @@ use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
 use super::{directory_event, group, user};
-use crate::rules::{Abort, Txn, authorize};
+use crate::rules::{Abort, Txn, authorize, permission};
 
 /// The encoded attributes of one user, in bytes.
 const ATTRIBUTES_MAX: usize = 32 << 10;
@@ -59,6 +59,7 @@ pub(crate) fn run(
             let (id, name) = (id.as_deref(), name.as_deref());
             let group = save_external_group(txn, (tenant, *existing), id, name, None)?;
             save_group_profile(txn, tenant, group, external_id.clone())?;
+            permission::denials::hold_for_leavers(txn, (tenant, group), remove)?;
             for (users, is_member) in [(remove, false), (add, true)] {
                 for user in users {
                     set_membership(txn, tenant, group, *user, is_member)?;

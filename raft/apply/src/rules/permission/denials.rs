@@ -1,15 +1,19 @@
-//! Keeps the deny entries of a group in effect when the group is deleted, and finds those that a
-//! leaving member is freed of.
+//! Keeps the deny entries of a group in effect when the group is deleted, also if a provider has
+//! just emptied it. Finds those that a leaving member is freed of.
 
-use node_base::{GroupId, TenantId, UserId, feature, limits};
+use node_base::{AceId, Duration, GroupId, TenantId, UserId, feature, limits, sha256};
+use raft_meta::access::copy::key;
 use raft_schema::chain::Chain;
-use raft_schema::table::acl::{Acls, AclsByTrustee, Effect, Entry, Target, Trustee};
+use raft_schema::table::acl::{Acls, AclsByTrustee, Effect, Entry, Grant, Target, Trustee};
+use raft_schema::table::people::GroupMembers;
 use raft_schema::table::range::RowCursor;
 use raft_schema::{field, table};
 
 use super::acl_store::{load_acl, save};
 use crate::rules::{Abort, Txn};
 
+/// How long a group's deny entries still apply to a member whom a provider has removed.
+const HOLD: Duration = Duration::from_secs(3_600);
 /// The most entries that one call copies.
 const COPIES_MAX: usize = 100_000;
 /// The most shares and items that an audit event names.
@@ -28,7 +32,92 @@ pub(crate) fn pass_to_members(
     if members.is_empty() || txn.level()? < feature::KEPT_DENIALS {
         return Ok(());
     }
-    let (trustee, mut copies) = (Trustee::Group(group), 0);
+    let mut copies = 0;
+    edit_acls(txn, (tenant, group), |txn, denial, entries| {
+        for &user in members {
+            merge_entry(
+                entries,
+                Entry { id: txn.new_id(), trustee: Trustee::User(user), ..*denial },
+            );
+            copies += 1;
+            if copies > COPIES_MAX || entries.len() > limits::ACL_ENTRIES_MAX {
+                return Err(field::rule("id", TOO_MANY).into());
+            }
+        }
+        Ok(())
+    })
+}
+
+/// Gives members who are about to leave a *held* copy of the group's deny entries, which ends after
+/// [`HOLD`]. A provider may be emptying the group to delete it, which looks like any other removal.
+pub(crate) fn hold_for_leavers(
+    txn: &mut Txn<'_>,
+    (tenant, group): (TenantId, GroupId),
+    users: &[UserId],
+) -> Result<(), Abort> {
+    if txn.level()? < feature::SCIM_REVIEWS {
+        return Ok(());
+    }
+    let mut leavers = Vec::new();
+    for &user in users {
+        if table::has::<GroupMembers>(txn.reader(), &(tenant, group, user))? {
+            leavers.push(user);
+        }
+    }
+    if leavers.is_empty() {
+        return Ok(());
+    }
+    let mut copies = 0;
+    edit_acls(txn, (tenant, group), |txn, denial, entries| {
+        for &user in &leavers {
+            let (id, trustee) = (held_id(denial, user), Trustee::User(user));
+            entries.retain(|entry| entry.id != id);
+            // The end tells this entry from the user's other ones.
+            let mut end = txn.now.after(HOLD);
+            while entries.iter().any(|it| it.trustee == trustee && it.expires_at() == Some(end)) {
+                end = end.after(Duration::from_millis(1));
+            }
+            let grant = Grant { granted_by: user, granted_at: txn.now, expires_at: Some(end) };
+            entries.push(Entry { id, trustee, grant: Some(grant), ..*denial });
+            copies += 1;
+            if copies > COPIES_MAX || entries.len() > limits::ACL_ENTRIES_MAX {
+                return Err(field::rule("members", TOO_MANY).into());
+            }
+        }
+        Ok(())
+    })
+}
+
+/// Removes the end of the held copies of a group's deny entries, before the group is deleted.
+pub(crate) fn keep_held(txn: &mut Txn<'_>, group: (TenantId, GroupId)) -> Result<(), Abort> {
+    if txn.level()? < feature::SCIM_REVIEWS {
+        return Ok(());
+    }
+    edit_acls(txn, group, |txn, denial, entries| {
+        let is_held = |entry: &mut Entry| {
+            matches!(entry.trustee, Trustee::User(user) if entry.id == held_id(denial, user))
+                && entry.is_live(txn.now)
+        };
+        for held in entries.extract_if(.., is_held).collect::<Vec<_>>() {
+            merge_entry(entries, Entry { grant: None, ..held });
+        }
+        Ok(())
+    })
+}
+
+/// Returns the id of a held copy, which ties it to the group's entry.
+fn held_id(denial: &Entry, user: UserId) -> AceId {
+    let digest = sha256(&[denial.id.to_bytes(), user.to_bytes()].concat());
+    AceId::from_bytes(*digest.0.first_chunk().expect("a digest has 32 bytes"))
+}
+
+/// Calls `edit` with each deny entry of the group and the entries of its ACL, and stores those.
+fn edit_acls(
+    txn: &mut Txn<'_>,
+    (tenant, group): (TenantId, GroupId),
+    mut edit: impl FnMut(&mut Txn<'_>, &Entry, &mut Vec<Entry>) -> Result<(), Abort>,
+) -> Result<(), Abort> {
+    let trustee = Trustee::Group(group);
     let mut named = RowCursor::<AclsByTrustee>::new(&(tenant, trustee));
     while let Some(((_, _, target), ())) = named.next(txn.reader())? {
         let mut denials = table::get::<Acls>(txn.reader(), &(tenant, target))?.unwrap_or_default();
@@ -41,14 +130,7 @@ pub(crate) fn pass_to_members(
         let Some(chain) = chain else { continue };
         let mut acl = load_acl(txn.reader(), tenant, &chain)?;
         for denial in &denials {
-            for &user in members {
-                let copy = Entry { id: txn.new_id(), trustee: Trustee::User(user), ..*denial };
-                merge_entry(&mut acl.entries, copy);
-                copies += 1;
-                if copies > COPIES_MAX || acl.entries.len() > limits::ACL_ENTRIES_MAX {
-                    return Err(field::rule("id", TOO_MANY).into());
-                }
-            }
+            edit(txn, denial, &mut acl.entries)?;
         }
         save(txn, tenant, &chain, acl)?;
     }
@@ -74,6 +156,7 @@ pub(crate) fn find_lifted(
         let is_kept = |denial: &Entry| {
             denials.iter().any(|own| {
                 own.trustee == Trustee::User(user)
+                    && own.expires_at().is_none()
                     && (own.layer, own.applies_to) == (denial.layer, denial.applies_to)
                     && denial.permissions.iter().all(|it| own.permissions.contains(it))
             })
@@ -89,7 +172,6 @@ pub(crate) fn find_lifted(
 }
 
 fn merge_entry(entries: &mut Vec<Entry>, new: Entry) {
-    let key = |it: &Entry| (it.layer, it.effect, it.trustee, it.applies_to, it.membership);
     match entries.iter_mut().find(|it| key(it) == key(&new)) {
         Some(entry) => entry.permissions = new.permissions | entry.permissions,
         None => entries.push(new),

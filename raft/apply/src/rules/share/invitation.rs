@@ -340,7 +340,7 @@ pub(super) fn respond(
     Ok(CommandOutput::Invitation { share, invitation })
 }
 
-/// An existing member keeps the higher role.
+/// An existing member keeps the higher role, and the end date.
 fn add_member(
     txn: &mut Txn<'_>,
     tenant: TenantId,
@@ -351,7 +351,10 @@ fn add_member(
     let principal = Principal::User(user);
     match member::live_role(txn, tenant, chain.share_id, principal)? {
         Some(has) if has >= role => Ok(()),
-        _ => member::join(txn, tenant, chain, principal, role, None),
+        _ => {
+            let end = crate::rules::sharing::kept_end(txn, chain, principal)?;
+            member::join(txn, tenant, chain, principal, role, end)
+        }
     }
 }
 

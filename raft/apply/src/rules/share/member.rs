@@ -130,6 +130,7 @@ pub(super) fn add(
         return Err(Refusal::AlreadyExists.into());
     }
     guest::check_grant(txn, &chain, principal)?;
+    let expires_at = expires_at.or(sharing::kept_end(txn, &chain, principal)?);
     let expires_at = own_end::shorten(txn, &chain, (role.permissions(), expires_at))?;
     join(txn, tenant, &chain, principal, role, expires_at)?;
     sharing::notify(txn, principal, chain.target(), (role.permissions(), expires_at), None)?;

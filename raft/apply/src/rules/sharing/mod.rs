@@ -185,12 +185,13 @@ impl Granter {
         check_terms(txn, Some(role), expires_at)?;
         let permissions = role.permissions();
         let own = self.own_end(txn, permissions)?;
-        let is_shortened = own_end::is_later(expires_at, own);
-        let expires_at = if is_shortened { own } else { expires_at };
         let (mut granted, mut positions) = (Vec::<Granted>::new(), BTreeMap::new());
         for (index, recipient) in recipients.iter().enumerate() {
             let new = self.admit(txn, recipient, permissions).map_err(|stop| about(index, stop))?;
             let old = self.present(txn, new.principal)?;
+            let wanted = expires_at.or(kept_end(txn, &self.chain, new.principal)?);
+            let is_shortened = own_end::is_later(wanted, own);
+            let expires_at = if is_shortened { own } else { wanted };
             if is_shortened && old.is_some_and(|old| own_end::is_later(old.expires_at, own)) {
                 let rule = "has access that lasts longer than yours, which this would shorten; ask \
                             the share's owner";
@@ -201,10 +202,12 @@ impl Granter {
                 granted.push(Granted { expires_at, ..new });
             }
         }
-        let principals: Vec<Principal> = granted.iter().map(|it| it.principal).collect();
-        self.store(txn, &principals, role, expires_at)?;
+        for alike in granted.chunk_by(|a, b| a.expires_at == b.expires_at) {
+            let principals: Vec<Principal> = alike.iter().map(|it| it.principal).collect();
+            self.store(txn, &principals, role, alike[0].expires_at)?;
+        }
         let (tenant, target) = (txn.author()?.0, self.chain.target());
-        for principal in principals {
+        for &Granted { principal, expires_at, .. } in &granted {
             if is_denied(txn, target, principal)? {
                 let index = positions.get(&principal).copied().unwrap_or_default();
                 return Err(about(index, field::rule("principal_id", DENIED).into()));
@@ -375,6 +378,19 @@ impl Granter {
         }
         Ok(())
     }
+}
+
+/// Returns the end of a principal's present grant. Sharing again keeps it unless it names another.
+pub(crate) fn kept_end(
+    txn: &Txn<'_>,
+    chain: &Chain,
+    principal: Principal,
+) -> Result<Option<Timestamp>, Abort> {
+    if txn.level()? < feature::ENCLOSED_LINKS {
+        return Ok(None);
+    }
+    let present = query::grant::direct(txn.reader(), (txn.author()?.0, txn.now), chain, principal)?;
+    Ok(present.and_then(|grant| grant.expires_at).filter(|end| txn.now < *end))
 }
 
 /// Returns whether a deny entry keeps a principal from opening the target that it has just been

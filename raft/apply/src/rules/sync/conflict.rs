@@ -479,8 +479,13 @@ fn marked_name(
             let known = table::get::<Devices>(txn.reader(), &(tenant, user, device.clone()))?;
             known.map_or_else(|| device.to_string(), |known| known.name)
         }
-        None => table::get::<Users>(txn.reader(), &(tenant, user))?
-            .map_or_else(String::new, |user| user.display_name),
+        None => {
+            let row = table::get::<Users>(txn.reader(), &(tenant, user))?;
+            let name = row.map_or_else(String::new, |user| user.display_name);
+            // Guests see the names of files.
+            let is_hidden = txn.level()? >= node_base::feature::ENCLOSED_LINKS;
+            if is_hidden { raft_meta::query::guest::without_address(name) } else { name }
+        }
     };
     let device = portable_name(&device);
     let at = at.to_string().replace('T', " ").replace(':', ".");

@@ -13,6 +13,7 @@ use raft_schema::table::range::RowCursor;
 use raft_schema::tables::{Reader, TableError};
 
 use crate::access::Viewer;
+use crate::query::guest::without_address;
 use crate::query::{Denied, grant, people, share};
 
 const SUGGESTIONS_MAX: usize = 10;
@@ -81,9 +82,10 @@ impl<'a> Audience<'a> {
     }
 
     fn matches(&self, id: UserId, row: &User, search: &str) -> bool {
+        let name = without_address(row.display_name.clone());
         id != self.author.user()
             && !row.is_service_account
-            && (people::fold_search(&row.display_name).contains(search)
+            && (people::fold_search(&name).contains(search)
                 || (self.may_search_users && people::fold_search(&row.email).contains(search)))
     }
 
@@ -94,7 +96,9 @@ impl<'a> Audience<'a> {
         row: User,
     ) -> Result<Option<Suggestion>, TableError> {
         let email = self.may_search_users.then_some(row.email);
-        Ok(self.includes(tables, id)?.then_some(Suggestion { id, name: row.display_name, email }))
+        // The name becomes part of the comment's text, which guests read too.
+        let name = without_address(row.display_name);
+        Ok(self.includes(tables, id)?.then_some(Suggestion { id, name, email }))
     }
 }
 

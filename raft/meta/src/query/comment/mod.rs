@@ -6,7 +6,7 @@ pub mod records;
 
 use std::collections::BTreeMap;
 
-use node_base::{CommentId, FileId, Permission, TenantId, UserId};
+use node_base::{CommentId, FileId, Permission, TenantId, UserId, feature};
 use raft_schema::actor::Actor;
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
@@ -19,6 +19,7 @@ use raft_schema::table::people::Users;
 use raft_schema::tables::{Reader, TableError};
 
 use super::denied::{self, Denied};
+use super::guest;
 use crate::access::{Viewer, history};
 
 const EXCERPT_CHARS_MAX: usize = 200;
@@ -80,10 +81,17 @@ pub fn view(
     (id, row): (CommentId, &Comment),
     may_moderate: bool,
 ) -> Result<CommentView, TableError> {
-    let named = |id: UserId| -> Result<NamedUser, TableError> {
+    // Logs below this level have the full names in their stored outcomes.
+    let hides_addresses = table::level::active(tables)? >= feature::ENCLOSED_LINKS;
+    let name_of = |id: UserId, is_hidden: bool| -> Result<NamedUser, TableError> {
         let user = table::get::<Users>(tables, &(viewer.tenant(), id))?;
-        Ok(NamedUser { id, name: user.map(|user| user.display_name).unwrap_or_default() })
+        let name = user.map(|user| user.display_name).unwrap_or_default();
+        let name = if hides_addresses && is_hidden { guest::without_address(name) } else { name };
+        Ok(NamedUser { id, name })
     };
+    let named = |id: UserId| name_of(id, guest::hides_address(viewer, id));
+    // The text has a mention in the form that was suggested.
+    let mentioned = |id: &UserId| name_of(*id, true);
     let may_edit = !row.is_deleted && row.author == viewer.user() && may_write(viewer);
     Ok(CommentView {
         id,
@@ -91,7 +99,7 @@ pub fn view(
         author: (!row.is_deleted).then(|| named(row.author)).transpose()?,
         created_at: row.created_at,
         edited_at: (row.edits > 0 && !row.is_deleted).then_some(row.written_at),
-        mentions: row.mentions.iter().map(|user| named(*user)).collect::<Result<_, _>>()?,
+        mentions: row.mentions.iter().map(mentioned).collect::<Result<_, _>>()?,
         resolved: row.resolved.map(|(at, by)| named(by).map(|by| (at, by))).transpose()?,
         may_edit,
         may_delete: may_edit || (may_moderate && !row.is_deleted),

@@ -113,7 +113,11 @@ pub(super) fn of(
         target,
         kind: notice.kind.clone(),
         name: chain.as_ref().map(|it| shown_name(tables, viewer, it)).transpose()?,
-        author: author.map(|user| user.display_name),
+        author: notice.author.zip(author).map(|(id, row)| match notice.kind {
+            // The mail about a grant has the sharer's address too.
+            NoticeKind::Shared { .. } => row.display_name,
+            _ => guest::shown_name(viewer, id, row),
+        }),
         text: None,
         can_edit: false,
         changes: Vec::new(),
@@ -284,7 +288,8 @@ fn changed_items(
     for event in followed::events(tables, viewer, subject, numbers, limit)? {
         let author = match event.by {
             Some(user) if event.sender.is_none() && guest::may_see_name(tables, viewer, user)? => {
-                table::get::<Users>(tables, &(viewer.tenant(), user))?.map(|row| row.display_name)
+                let row = table::get::<Users>(tables, &(viewer.tenant(), user))?;
+                row.map(|row| guest::shown_name(viewer, user, row))
             }
             _ => None,
         };

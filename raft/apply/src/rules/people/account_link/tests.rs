@@ -1,14 +1,18 @@
 //! Random histories of sign-ins, links and deletions.
 
-use node_base::{Timestamp, UserId};
+use node_base::{Duration, LEVELS, NodeId, Release, Timestamp, UserId, feature};
 use proptest::prelude::{ProptestConfig, any, proptest};
 use proptest::test_runner::RngSeed;
 use raft_meta::query::{self, account_link};
 use raft_schema::command::identity::SetPassword;
 use raft_schema::command::people::{DeleteUser, IdentityClaims, LinkAccount, Provision, SignIn};
-use raft_schema::command::{TypedCommand, TypedOutput};
+use raft_schema::command::{
+    ClusterCommand, Command, MaintenanceCommand, TypedCommand, TypedOutput,
+};
 use raft_schema::outcome::Refusal;
 use raft_schema::table;
+use raft_schema::table::account_link::PENDING_LINK_LIFETIME;
+use raft_schema::table::cluster::ActiveLevels;
 use raft_schema::table::credential::ExternalIdentity;
 use raft_schema::table::identity::Passwords;
 use raft_schema::table::people::AdminRole;
@@ -53,6 +57,55 @@ fn the_role_decides_who_is_claimed_and_who_keeps_a_password() {
         assert_eq!(run(&mut fixture, link(user, Some(1))).is_ok(), is_claimed);
         let has_password = table::has::<Passwords>(&fixture.tables, &(tenant, user)).unwrap();
         assert_eq!(has_password, role.is_some());
+    }
+}
+
+/// Returns a cluster at this level, in which the account of subject 0 waits for another subject.
+fn with_pending_link(level: u32) -> (Fixture, UserId) {
+    let mut fixture = Fixture::new();
+    table::put::<ActiveLevels>(&mut fixture.tables, &(), &level).unwrap();
+    let user = sign_in(&mut fixture, 0, Some("pat@example.org".to_owned())).unwrap();
+    run(&mut fixture, link(user, None)).unwrap();
+    (fixture, user)
+}
+
+/// Returns whether a new subject with the address gets the account, as its status has said.
+fn is_claimed(fixture: &mut Fixture, user: UserId) -> bool {
+    let status = account_link::statuses(&fixture.tables, fixture.now, fixture.tenant, Some(user));
+    let is_pending = status.unwrap()[0].pending_issuer.is_some();
+    let result = sign_in(fixture, 1, Some("pat@example.org".to_owned()));
+    assert_eq!(result, is_pending.then_some(user).ok_or(Refusal::AlreadyExists));
+    is_pending
+}
+
+#[test]
+fn a_pending_link_expires_and_can_be_requested_again() {
+    let (level, almost) = (feature::SCIM_REVIEWS, Duration::from_secs(14 * 24 * 3_600 - 1));
+    for (level, wait, expected) in [
+        (level, almost, true),
+        (level, PENDING_LINK_LIFETIME, false),
+        (level - 1, PENDING_LINK_LIFETIME, true),
+    ] {
+        let (mut fixture, user) = with_pending_link(level);
+        fixture.pass(wait);
+        assert_eq!(is_claimed(&mut fixture, user), expected);
+        run(&mut fixture, link(user, None)).unwrap();
+        assert!(is_claimed(&mut fixture, user));
+    }
+}
+
+#[test]
+fn the_pending_link_of_an_earlier_release_lasts_from_the_upgrade() {
+    for (wait, expected) in [(Duration::ZERO, true), (PENDING_LINK_LIFETIME, false)] {
+        let (mut fixture, user) = with_pending_link(feature::SCIM_REVIEWS - 1);
+        fixture.pass(PENDING_LINK_LIFETIME);
+        let (node, address, zone) = (NodeId(1), "a:1".to_owned(), "z".to_owned());
+        let start = MaintenanceCommand::StartNode { node, address, zone };
+        fixture.run_node(Command::Maintenance(start)).unwrap();
+        let release = Release { version: "1.1.0".to_owned(), levels: LEVELS };
+        fixture.run_node(Command::Cluster(ClusterCommand::ReportRelease { release })).unwrap();
+        fixture.pass(wait);
+        assert_eq!(is_claimed(&mut fixture, user), expected);
     }
 }
 

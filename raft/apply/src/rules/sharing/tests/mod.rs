@@ -1,7 +1,10 @@
 //! Sharing in Ann's share, where Bob is a contributor and Cleo is no member.
 
 mod contributors;
+mod emptied_groups;
 mod expiry;
+mod guest_names;
+mod kept_ends;
 mod own_end;
 mod owner_limits;
 mod recipients;
@@ -82,6 +85,12 @@ impl Scene {
 
     fn mask(&self, user: UserId, item: ItemId) -> PermissionSet {
         self.tree.fixture.mask(user, Some(item))
+    }
+
+    fn at_level(level: u32) -> Self {
+        let mut scene = Self::new();
+        table::put::<ActiveLevels>(&mut scene.tree.fixture.tables, &(), &level).unwrap();
+        scene
     }
 
     fn in_an_hour(&self) -> Timestamp {
