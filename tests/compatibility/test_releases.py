@@ -43,6 +43,13 @@ def import_package(name: str, root: Path) -> ModuleType:
     return sys.modules[name]
 
 
+def check_breaks(found: set[str], release: str, table: str) -> None:
+    groups = tomllib.loads(Path(__file__).with_name("known-breaks.toml").read_text())[table]
+    known = {line for group in groups if release in group["releases"] for line in group["breaks"]}
+    problems = sorted(found - known) + [f"listed, but not found: {it}" for it in known - found]
+    assert not problems, "\n".join(problems)
+
+
 def test_the_releases_are_found() -> None:
     assert set(RELEASES) > set(RELEASES_WITHOUT_PACKAGE)
 
@@ -51,11 +58,7 @@ def test_the_releases_are_found() -> None:
 def test_the_document_has_only_the_known_breaks(release: str, tmp_path: Path) -> None:
     unpack(release, tmp_path)
     old, new = (json.loads((root / DOCUMENT).read_bytes()) for root in (tmp_path, ROOT))
-    groups = tomllib.loads(Path(__file__).with_name("known-breaks.toml").read_text())["group"]
-    known = {line for group in groups if release in group["releases"] for line in group["breaks"]}
-    found = openapi_breaks.find_breaks(old, new)
-    problems = sorted(found - known) + [f"listed, but not found: {it}" for it in known - found]
-    assert not problems, "\n".join(problems)
+    check_breaks(openapi_breaks.find_breaks(old, new), release, "group")
 
 
 @pytest.mark.parametrize("release", [it for it in RELEASES if it not in RELEASES_WITHOUT_PACKAGE])
@@ -71,4 +74,4 @@ def test_the_package_keeps_its_signatures(
     for path in (tmp_path / PACKAGE).glob("[!_]*.py"):
         modules = (importlib.import_module(f"{it.__name__}.{path.stem}") for it in (old, new))
         breaks |= {f"{path.stem}.{line}" for line in python_breaks.find_breaks(*modules)}
-    assert not breaks, "\n".join(sorted(breaks))
+    check_breaks(breaks, release, "python")

@@ -31,6 +31,14 @@ def call(request: Any, client: Client, url: str, token: str) -> Iterator[Call]:
     loop.close()
 
 
+def test_a_resource_of_none_gives_no_token_for_everything(call: Call, share: str) -> None:
+    for arguments in (["narrow"], ["act_for", "ann@example.com"]):
+        with pytest.raises(TypeError, match='pass "all"'):
+            call(*arguments, None)
+    for resource in ([], ["all"], [share]):
+        assert call("narrow", *resource) is not None
+
+
 def test_only_a_partly_read_file_causes_a_warning(call: Call, share: str) -> None:
     source = io.BytesIO(b"head\nbody")
     source.readline()

@@ -133,7 +133,7 @@ class AsyncClient(AdminMethods, ShareMethods):
     async def act_for(
         self,
         user: User | str,
-        resource: Share | Item | None = None,
+        resource: Share | Item = "all",
         *,
         permissions: Sequence[str] | None = None,
         expires_in: int | None = None,
@@ -146,7 +146,7 @@ class AsyncClient(AdminMethods, ShareMethods):
 
     async def narrow(
         self,
-        resource: Share | Item | None = None,
+        resource: Share | Item = "all",
         *,
         permissions: Sequence[str] | None = None,
         expires_in: int | None = None,
@@ -154,7 +154,7 @@ class AsyncClient(AdminMethods, ShareMethods):
         """Returns a client that is limited to a resource and to permissions such as `READ`.
 
         Each of its tokens lasts at most `expires_in` seconds, and never longer than this client's
-        token. It renews them as needed. If `resource` is `None`, it reaches all the user's files.
+        token. It renews them as needed. With `"all"`, it reaches the same items as this client.
         """
         return await self._exchange(None, resource, permissions, expires_in)
 
@@ -488,15 +488,18 @@ class AsyncClient(AdminMethods, ShareMethods):
     async def _exchange(
         self,
         user: str | None,
-        resource: Share | Item | None,
+        resource: Share | Item,
         permissions: Sequence[str] | None,
         expires_in: int | None,
     ) -> "AsyncClient":
+        # A failed lookup must not give a token for everything.
+        if resource is None:
+            raise TypeError('name a share, folder or file, or pass "all" for no such limit')
         # OAuth treats an empty parameter as absent, which would mean all permissions.
         if isinstance(permissions, str) or (permissions is not None and not any(permissions)):
             raise ValueError('`permissions` must be a non-empty list, such as ["READ"]')
         limits: dict[str, object] = {
-            "resource": None if resource is None else f"urn:scaidrive:{id_of(resource)}",
+            "resource": None if resource == "all" else f"urn:scaidrive:{id_of(resource)}",
             "permissions": permissions and " ".join(permissions),
         }
         client = copy.copy(self)

@@ -113,7 +113,7 @@ class Client:
     def act_for(
         self,
         user: User | str,
-        resource: Share | Item | None = None,
+        resource: Share | Item = "all",
         *,
         permissions: Sequence[str] | None = None,
         expires_in: int | None = None,
@@ -126,7 +126,7 @@ class Client:
 
     def narrow(
         self,
-        resource: Share | Item | None = None,
+        resource: Share | Item = "all",
         *,
         permissions: Sequence[str] | None = None,
         expires_in: int | None = None,
@@ -134,14 +134,14 @@ class Client:
         """Returns a client that is limited to a resource and to permissions such as `READ`.
 
         Each of its tokens lasts at most `expires_in` seconds, and never longer than this client's
-        token. It renews them as needed. If `resource` is `None`, it reaches all the user's files.
+        token. It renews them as needed. With `"all"`, it reaches the same items as this client.
         """
         return self._exchange(None, resource, permissions, expires_in)
 
     def _exchange(
         self,
         user: str | None,
-        resource: Share | Item | None,
+        resource: Share | Item,
         permissions: Sequence[str] | None,
         expires_in: int | None,
     ) -> "Client":
