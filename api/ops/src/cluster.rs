@@ -129,8 +129,19 @@ impl ClusterOps<'_> {
         node: NodeId,
         desired_role: DesiredRole,
     ) -> Result<(), OpError> {
+        let leaves = |role| matches!(role, DesiredRole::Drains | DesiredRole::Removed);
+        let mut is_given_up = false;
+        if leaves(desired_role) {
+            let status = Box::pin(self.cluster_status()).await?;
+            let mut down = status.nodes.iter().filter(|it| !it.is_up);
+            is_given_up = down.any(|it| it.row.id == node && !leaves(it.row.desired_role));
+        }
         let set = command::cluster::SetDesiredRole { node, desired_role };
         self.ops.propose_as_node(set).await?;
+        if is_given_up {
+            // The node may never start again to report its own crash.
+            self.ops.audit().record_interruption(node).await?;
+        }
         match desired_role {
             DesiredRole::Removed => self.wait_until_not_voter(node).await,
             DesiredRole::Drains => {

@@ -59,5 +59,9 @@ fn the_audit_log_shows_a_crash_but_no_stop_that_has_lost_nothing() {
         cluster.nodes[1] = Some(start_at_levels(&cluster.sim, 2, None, LEVELS).await.unwrap());
         let events = cluster.fetch(2, "GET", path, "").await;
         assert!(events.contains(r#""total":1"#) && events.contains(r#""node_id":"2""#), "{events}");
+        cluster.crash(3);
+        cluster.fetch(2, "POST", "/cluster/nodes/3/drain", "").await;
+        let events = cluster.fetch(2, "GET", path, "").await;
+        assert!(events.contains(r#""total":2"#) && events.contains(r#""node_id":"3""#), "{events}");
     });
 }

@@ -4,8 +4,12 @@ use node_base::{Role, UserId, feature};
 use raft_meta::query::comment::{self, audience};
 use raft_meta::query::{editor, names};
 use raft_schema::command::comment::{AddComment, CommentContent};
+use raft_schema::command::lock::{Acquire, NewLock};
 use raft_schema::command::people::UpdateUser;
+use raft_schema::outcome::Refusal;
+use raft_schema::table::acl::Target;
 use raft_schema::table::item::ItemId;
+use raft_schema::table::lock::{LockOrigin, LockScope};
 
 use super::{Scene, folder, with};
 
@@ -62,5 +66,20 @@ fn comments_and_suggested_mentions_reveal_no_address() {
         assert_eq!(suggested(gus, "ev"), ["eve"]);
         assert!(suggested(gus, "eve@e").is_empty());
         assert_eq!(suggested(scene.ann, "eve@e"), ["eve"]);
+    }
+}
+
+#[test]
+fn a_lock_names_its_holder_without_the_address() {
+    let (mut scene, [eve, gus]) = shared(feature::ENCLOSED_LINKS);
+    let (scope, origin, owner) = (LockScope::Exclusive, LockOrigin::Manual, String::new());
+    let lock = NewLock { scope, deep: true, origin, owner, timeout_seconds: 600 };
+    let acquire = Acquire { target: Target::Item(scene.file), lock };
+    scene.run(eve, acquire.clone()).unwrap();
+    for (user, expected) in [(gus, "eve"), (scene.ann, "eve@example.net")] {
+        let Err(Refusal::FileLocked { holder, .. }) = scene.run(user, acquire.clone()) else {
+            panic!("a second lock")
+        };
+        assert_eq!(holder.as_deref(), Some(expected));
     }
 }

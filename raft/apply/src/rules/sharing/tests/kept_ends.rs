@@ -3,7 +3,7 @@
 use node_base::{Role, Timestamp, UserId, feature};
 use raft_meta::query::grant;
 use raft_schema::chain::Chain;
-use raft_schema::command::share::AddMember;
+use raft_schema::command::share::{AddMember, AnswerInvitation, Invite};
 use raft_schema::command::sharing::{ChangeGrant, Recipient, ShareWithLimitedRole};
 use raft_schema::table::acl::Target;
 use raft_schema::table::people::Principal;
@@ -65,5 +65,24 @@ fn a_membership_keeps_the_end_of_a_limited_role_but_not_one_that_has_passed() {
         scene.tree.fixture.pass(HOUR);
         scene.run(ann, with(target, cleo, Role::Reader, None)).unwrap();
         assert_eq!(end_of(&scene, target, cleo), None);
+    }
+}
+
+#[test]
+fn an_invitation_to_a_higher_role_keeps_the_end() {
+    for level in [LEVEL, LEVEL - 1] {
+        let mut scene = Scene::at_level(level);
+        let (ann, cleo, share) = (scene.ann, scene.cleo, scene.tree.fixture.share);
+        let (target, end) = (Target::Share(share), Some(scene.in_an_hour()));
+        let (email, role) = ("cleo@example.org".to_owned(), Role::Contributor);
+        let invite = Invite { share, email, role, message: None, days: 7 };
+        let invitation = scene.run(ann, invite).unwrap().invitation;
+        let principal = Principal::User(cleo);
+        scene
+            .run(ann, AddMember { share, principal, role: Role::Reader, expires_at: end })
+            .unwrap();
+        scene.run(cleo, AnswerInvitation { invitation, accept: true }).unwrap();
+        assert_eq!(scene.mask(cleo, scene.file), role.permissions());
+        assert_eq!(end_of(&scene, target, cleo), end.filter(|_| level == LEVEL));
     }
 }
