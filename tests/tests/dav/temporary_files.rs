@@ -123,7 +123,6 @@ fn a_colleague_gets_200_new_files_and_no_byte_of_the_saves_of_libreoffice_and_se
         })
     });
     assert!(!has_secret(bob.cli.home()));
-    // If a save overtakes an upload, a mount may delete the file and upload it again.
-    assert!(mount.is_some() || ann.cli.json(&["stat", "Team:/pay.txt"])["id"] == id);
+    assert_eq!(ann.cli.json(&["stat", "Team:/pay.txt"])["id"], id);
     assert_eq!(bob.cli.run(&["ls", "Team:/", "--json"]).output.lines().count(), 200);
 }

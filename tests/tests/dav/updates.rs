@@ -115,6 +115,24 @@ fn only_the_deletion_that_follows_an_unfinished_update_of_rclone_is_refused() {
     ann.call("DELETE", &path("restart"), &[RCLONE], "").expect(204);
 }
 
+/// rclone does this if its local file changes between an upload and the comparison of checksums.
+#[test]
+fn an_update_that_rclone_deletes_and_repeats_keeps_the_document() {
+    let home = tempfile::tempdir().expect("a folder");
+    let server = Start::at(home.path()).without_search().ready();
+    let (ann, _) = team(&server);
+    for (name, agent, is_kept) in [("a", RCLONE, true), ("b", ("user-agent", "davfs2"), false)] {
+        let path = format!("/dav/Team/{name}");
+        let id = || ann.cli.json(&["stat", &format!("Team:/{name}")])["id"].clone();
+        ann.put(&path, "first").expect(201);
+        let document = id();
+        ann.call("PUT", &path, &[agent], "second").expect(204);
+        ann.call("DELETE", &path, &[agent], "").expect(204);
+        ann.call("PUT", &path, &[agent], "third").expect(201);
+        assert_eq!((id() == document, ann.read(&path)), (is_kept, "third".to_owned()), "{name}");
+    }
+}
+
 #[test]
 fn encoded_content_is_refused_on_every_upload_route() {
     let home = tempfile::tempdir().expect("a folder");

@@ -7,7 +7,8 @@ use raft_meta::query::tree::holder;
 use raft_schema::chain::{Chain, parent_of};
 use raft_schema::command::ParentRef;
 use raft_schema::outcome::ItemView;
-use raft_schema::table::item::{Checksum, Content, Item, ItemId};
+use raft_schema::table;
+use raft_schema::table::item::{Body, Checksum, Content, Item, ItemId, ItemState, Versions};
 use raft_schema::table::save::{Deletion, SAVE_WINDOW, Vacancy};
 
 use super::{chain_of, folder_of, history, readable, split_move, successor, tenant};
@@ -17,8 +18,10 @@ use crate::rules::item::{self, Update, change, copy, relocate, trash};
 use crate::rules::permission::restrict::Age;
 use crate::rules::{Abort, Txn, lock};
 
-/// Like [`SAVE_WINDOW`], after a deletion, which only a rename can follow.
+/// Like [`SAVE_WINDOW`], after a deletion that only a rename can follow.
 const DELETION_WINDOW: Duration = Duration::from_secs(30);
+/// How long after an upload rclone has compared the result with its local file.
+const VERIFICATION_WINDOW: Duration = Duration::from_secs(10);
 /// Ends the name that [`set_aside_in_place`] gives a document.
 const IN_PLACE_SUFFIX: &str = "-before-save.bak";
 
@@ -37,8 +40,9 @@ pub(super) fn vacate(
     (document, row): (ItemId, &Item),
     deletion: Option<Deletion>,
 ) -> Result<(), Abort> {
+    let is_brief = deletion.is_some() && !is_withdrawn_update(txn, document)?;
+    let window = if is_brief { DELETION_WINDOW } else { SAVE_WINDOW };
     let caller = txn.user()?;
-    let window = if deletion.is_some() { DELETION_WINDOW } else { SAVE_WINDOW };
     let vacancy = Vacancy {
         document,
         name: row.name.to_string(),
@@ -51,6 +55,27 @@ pub(super) fn vacate(
     let mut row = history::read(txn, &key)?;
     row.vacancy = Some(vacancy);
     Ok(history::write(txn, &key, row)?)
+}
+
+/// Returns whether the caller is rclone, and has deleted this document right after updating it.
+/// If the local file changes during an upload, as with two saves in a row, rclone takes the result
+/// for a corrupt copy. It deletes the document, and uploads it again.
+fn is_withdrawn_update(txn: &Txn<'_>, document: ItemId) -> Result<bool, Abort> {
+    let caller = txn.user()?;
+    let is_rclone = caller.user_agent.as_deref().is_some_and(|it| it.starts_with("rclone/"));
+    if !is_rclone || txn.level()? < feature::PRIVATE_TEMPORARY_FILES {
+        return Ok(false);
+    }
+    let (ItemId::File(id), Item { state: ItemState::Trashed(deleted), body: Body::File(file), .. }) =
+        leaf(&chain_of(txn, document)?)?
+    else {
+        return Ok(false);
+    };
+    let version = table::get::<Versions>(txn.reader(), &(caller.tenant, id, file.version))?;
+    Ok(file.version > 1
+        && version.is_some_and(|it| {
+            it.created_by == caller.user && deleted.at.since(it.created_at) <= VERIFICATION_WINDOW
+        }))
 }
 
 /// Frees the name of a document by a rename. The program has a copy as its backup.
@@ -143,8 +168,10 @@ pub(super) fn move_to(
 
 /// Brings back the document that the caller has set aside to write a new file of this name.
 fn reclaim(txn: &mut Txn<'_>, folder: &Chain, name: &Name) -> Result<Option<Chain>, Abort> {
-    let vacancy = vacancy(txn, folder, name)?.filter(|vacancy| vacancy.deletion.is_none());
-    let Some(vacancy) = vacancy else { return Ok(None) };
+    let Some(vacancy) = vacancy(txn, folder, name)? else { return Ok(None) };
+    if vacancy.deletion.is_some() && !is_withdrawn_update(txn, vacancy.document)? {
+        return Ok(None);
+    }
     bring_back(txn, &vacancy, (folder, name))?;
     load_live(txn, vacancy.document, Permission::Write).map(Some)
 }

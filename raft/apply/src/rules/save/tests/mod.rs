@@ -125,6 +125,7 @@ impl Script {
         for step in steps.split("; ") {
             match *step.split(' ').collect::<Vec<_>>() {
                 ["over", surface] => self.caller.knows_only_paths = surface == "dav",
+                ["with", program] => self.caller.user_agent = Some(format!("{program}/v1")),
                 ["level", level] => {
                     let tables = &mut self.tree.fixture.tables;
                     table::put::<ActiveLevels>(tables, &(), &level.parse().unwrap()).unwrap();
@@ -190,6 +191,23 @@ fn check(steps: &str, version: u32, open: &str) -> Script {
         "{steps}"
     );
     script
+}
+
+#[test]
+fn only_an_update_that_rclone_withdraws_and_repeats_keeps_the_document() {
+    for (steps, version) in [
+        ("with rclone; put pay.txt; rm pay.txt; put pay.txt", 3),
+        ("with rclone; put pay.txt; wait 9; rm pay.txt; wait 590; put pay.txt", 3),
+        ("with rclone; put pay.txt; wait 11; rm pay.txt; put pay.txt", 0),
+        ("with rclone; put pay.txt; rm pay.txt; wait 601; put pay.txt", 0),
+        ("with rclone; rm pay.txt; put pay.txt", 0),
+        ("with rclone; put pay.txt; as cleo; rm pay.txt; put pay.txt", 0),
+        ("with rclone; put pay.txt; rm pay.txt; as laptop; put pay.txt", 0),
+        ("with davfs2; put pay.txt; rm pay.txt; put pay.txt", 0),
+        ("level 6; with rclone; put pay.txt; rm pay.txt; put pay.txt", 0),
+    ] {
+        check(steps, version, "");
+    }
 }
 
 #[test]
