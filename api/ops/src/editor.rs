@@ -27,7 +27,8 @@ const LIFETIME_MAX: Duration = Duration::from_secs(11 * 3_600);
 /// Lets an editor act as a user on one file. Permissions are still checked on every request.
 ///
 /// The token is base64url of the postcard bytes and their HMAC-SHA256. Nodes of release 0.2.0
-/// neither write nor read the fields after `expires_at`, and those of 0.3.0 lack `token`.
+/// neither write nor read the fields after `expires_at`, those of 0.3.0 lack `token`, and those of
+/// 1.0.0 lack `opened`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EditorGrant {
     pub tenant: TenantId,
@@ -44,12 +45,14 @@ pub struct EditorGrant {
     pub writable_name: Option<Name>,
     /// The id of the token which requested the grant. Revoking its device ends the grant.
     pub token: Option<SessionId>,
+    /// When the version was written that was current as the user opened the file.
+    pub opened: Option<Timestamp>,
 }
 
 impl EditorGrant {
     fn decode(bytes: &[u8]) -> Option<Self> {
-        // A token of release 0.3.0 lacks one `None`. One of 0.2.0 has password epoch 0 and no name.
-        let missing: [&[u8]; 3] = [&[], &[0], &[1, 0, 0, 0]];
+        // An older token lacks one `None` or two. One of 0.2.0 has password epoch 0 and no name.
+        let missing: [&[u8]; 4] = [&[], &[0], &[0, 0], &[1, 0, 0, 0, 0]];
         missing.into_iter().find_map(|end| postcard::from_bytes(&[bytes, end].concat()).ok())
     }
 }
@@ -85,19 +88,24 @@ impl EditorOps<'_> {
         Ok(URL_SAFE_NO_PAD.encode(bytes))
     }
 
-    /// Returns the grant of a token that this cluster signed and that has not expired.
+    /// Returns the grant of a token that this cluster signed, until `grace` after it expires.
     ///
     /// # Errors
     /// If the metadata store cannot be read.
-    pub async fn verify_editor_token(self, token: &str) -> Result<Option<EditorGrant>, OpError> {
+    pub async fn verify_editor_token(
+        self,
+        token: &str,
+        grace: Duration,
+    ) -> Result<Option<EditorGrant>, OpError> {
         let key = self.editor_key().await?;
         let bytes = URL_SAFE_NO_PAD.decode(token).unwrap_or_default();
         let signed = bytes.split_last_chunk::<TAG_BYTES>();
         let signed = signed.filter(|&(claims, tag)| hmac::verify(&key, claims, tag).is_ok());
         let grant = signed.and_then(|(claims, _)| EditorGrant::decode(claims));
         let now = self.ops.world.wall();
-        Ok(grant
-            .filter(|grant| now < grant.expires_at && grant.expires_at <= now.after(LIFETIME_MAX)))
+        Ok(grant.filter(|grant| {
+            now < grant.expires_at.after(grace) && grant.expires_at <= now.after(LIFETIME_MAX)
+        }))
     }
 
     async fn editor_key(self) -> Result<hmac::Key, OpError> {

@@ -5,11 +5,12 @@ use std::fs;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tests::{Client, Server, Start};
+use tests::{Client, Server, Start, wait};
 
 use super::editor::FakeEditor;
 use super::products::{LOCK, Product, Reaction, Session};
 use super::{Reply, Team, call, text};
+use crate::clock::start_with_clock_file;
 
 /// Bob edits documents of Ann's. Cleo is a member who is denied all of them.
 struct Office {
@@ -35,9 +36,12 @@ enum Event {
 
 impl Office {
     fn start() -> Self {
+        Self::start_with(|start| start.ready())
+    }
+
+    fn start_with(ready: impl FnOnce(Start) -> Server) -> Self {
         let (home, editor) = (tempfile::tempdir().expect("a folder"), FakeEditor::start(false));
-        let server =
-            Start { environment: vec![editor.setting()], ..Start::at(home.path()) }.ready();
+        let server = ready(Start { environment: vec![editor.setting()], ..Start::at(home.path()) });
         let (team, cleo) = (Team::create(&server), Client::new(&server, "cleo@example.com"));
         team.ann.run(&["share", "add", "Team", "cleo@example.com"]);
         Self { server, editor, team, cleo, _home: home }
@@ -210,7 +214,7 @@ fn collabora_asks_before_it_overwrites_after_an_export_or_a_timeout() {
 #[test]
 fn a_save_without_a_timestamp_overwrites_no_outside_change() {
     let office = Office::start();
-    let (_, mut collabora) = office.open(Product::Collabora, "a.odt");
+    let (id, mut collabora) = office.open(Product::Collabora, "a.odt");
     let document = collabora.document.clone();
     for content in ["second", "third"] {
         document.put(LOCK, content, &[]).expect(200);
@@ -227,9 +231,77 @@ fn a_save_without_a_timestamp_overwrites_no_outside_change() {
     assert_eq!(office.team.content("a.odt"), "outside");
 
     document.operate("UNLOCK", LOCK).expect(200);
+    let document = office.editor.open(&office.team.bob, &office.server.url, &id);
     document.operate("LOCK", LOCK).expect(200);
     document.request("GET", "/contents", &[], "").expect(200);
     document.put(LOCK, "reopened", &[]).expect(200);
+}
+
+#[test]
+fn a_viewer_hides_no_outside_change_from_a_session_whose_lock_has_ended() {
+    let office = Office::start();
+    for (how, is_changed) in
+        ["plain", "timeout", "export"].into_iter().flat_map(|it| [(it, true), (it, false)])
+    {
+        let name = format!("{how}-{is_changed}.odt");
+        let (id, mut session) = office.open(Product::Collabora, &name);
+        assert_eq!(session.save("own", false), Reaction::Done);
+        session.document.operate("UNLOCK", LOCK).expect(200);
+        if is_changed {
+            put(&office.team.ann, &name, "outside");
+        }
+        let viewer = office.editor.open(&office.team.ann, &office.server.url, &id);
+        viewer.request("GET", "/contents", &[], "").expect(200);
+        session.document.operate("LOCK", LOCK).expect(200);
+        let is_saved = if how == "plain" {
+            session.document.put(LOCK, "later", &[]).status == 200
+        } else {
+            if how == "export" {
+                session.export()
+            } else {
+                session.time_out()
+            }
+            session.save("later", false) == Reaction::Done
+        };
+        assert_eq!(is_saved, !is_changed, "{name}");
+        assert_eq!(office.team.content(&name), if is_changed { "outside" } else { "later" });
+        if is_changed {
+            office.check_kept(&name, "later");
+        }
+    }
+}
+
+#[test]
+fn an_expired_token_finishes_its_session_and_reads_nothing() {
+    let clock = tempfile::NamedTempFile::new().expect("a file");
+    let set_clock = |time: &str| fs::write(clock.path(), time).expect("written");
+    set_clock("+0");
+    let office = Office::start_with(|start| start_with_clock_file(start, clock.path()));
+    let (_, mut locked) = office.open(Product::Collabora, "locked.odt");
+    let (_, mut unlocked) = office.open(Product::OnlyOffice, "unlocked.odt");
+    let document = locked.document.clone();
+    set_clock("+590m");
+    wait("the lock ends", || document.operate("REFRESH_LOCK", LOCK).status == 409);
+    document.operate("LOCK", LOCK).expect(200);
+    set_clock("+605m");
+    wait("the token expires", || document.request("GET", "", &[], "").status == 401);
+
+    document.request("GET", "/contents", &[], "").expect(401);
+    document.operate("GET_LOCK", LOCK).expect(401);
+    document.save_as(&[("x-wopi-suggestedtarget", ".pdf")], "pdf").expect(401);
+    document.operate("REFRESH_LOCK", LOCK).expect(200);
+    assert_eq!(locked.save("late", false), Reaction::Done);
+    document.put("guessed", "forged", &[]).expect(409);
+    document.operate("UNLOCK", LOCK).expect(200);
+    document.operate("LOCK", LOCK).expect(409);
+    assert_eq!(office.team.content("locked.odt"), "late");
+
+    assert_eq!(unlocked.save("last", true), Reaction::Done);
+    office.check_kept("unlocked.odt", "last");
+    assert_eq!(office.team.content("unlocked.odt"), "first");
+    set_clock("+8d");
+    wait("the grace ends", || document.operate("UNLOCK", LOCK).status == 401);
+    document.put(LOCK, "too late", &[]).expect(401);
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! CheckFileInfo, GetFile and the lock operations.
 
-use api_ops::VersionSelector;
 use api_ops::meta::command::lock::EditorAction;
 use api_ops::meta::table::lock::EditorBase;
+use api_ops::{OpError, VersionSelector};
 use api_types::v1::download::Disposition;
 use axum::Json;
 use axum::body::Body;
@@ -61,9 +61,11 @@ pub(super) async fn get_file(
     let response = api_http::download::serve(&state, &open, &method, headers, disposition).await?;
     if method == Method::GET && response.status() == StatusCode::OK {
         let (files, id) = (state.ops.files(&request.call), request.grant.file);
+        let (file, read) = (files.stat_for_editor(id).await?, open.numbered.version.created_at);
+        let is_known = file.editor_base.is_some_and(|base| base.loaded == read);
         // A viewer or a second editor server must not confirm the session that holds the lock.
-        if !files.stat_for_editor(id).await?.is_written_under_editor_lock() {
-            files.set_editor_base(id, EditorBase::new(open.numbered.version.created_at)).await;
+        if !is_known && !file.is_written_under_editor_lock() {
+            files.set_editor_base(id, EditorBase::new(read)).await;
         }
     }
     Ok(with_version(response, open.numbered.version.id))
@@ -93,6 +95,9 @@ pub(super) async fn operation(
     let Some(id) = request.header("x-wopi-lock") else {
         return Err(WopiError::new(StatusCode::BAD_REQUEST, "X-WOPI-Lock is missing or empty."));
     };
+    if request.is_expired {
+        request.require_live_session(&files.stat_for_editor(file).await?).map_err(OpError::from)?;
+    }
     files.editor_lock(file, id.to_owned(), action).await?;
     Ok(with_version(StatusCode::OK.into_response(), files.stat_for_editor(file).await?.version))
 }

@@ -96,6 +96,7 @@ pub(super) async fn start_session(
         password_epoch: call.actor.as_user().and_then(|user| user.password_epoch),
         token: call.actor.as_user().and_then(|user| user.token),
         writable_name: file.can_write.then(|| file.name.clone()),
+        opened: Some(file.written_at),
     };
     let access_token = state.ops.editor().sign_editor_grant(&grant).await?;
     let session = EditorSession { url, access_token, access_token_ttl: grant.expires_at.millis() };

@@ -3,28 +3,67 @@
 use api_http::error::ApiError;
 use api_ops::editor::EditorGrant;
 use api_ops::meta::Refusal;
+use api_ops::meta::query::editor::EditorFile;
 use api_ops::{Call, OpError};
 use api_types::v1::error::ErrorCode;
 use axum::extract::{FromRequestParts, Path};
 use axum::response::{IntoResponse, Response};
 use http::request::Parts;
-use http::{HeaderMap, HeaderValue, StatusCode};
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use node_base::{Duration, Timestamp};
 
 use super::WopiState;
 use super::discovery::{AGE_MAX, RETRY_INTERVAL};
 use super::proof::ProofError;
+
+/// How long after its expiry a token can still finish a session. An editor cannot renew its token,
+/// and may make its only save after it has closed the session for that reason.
+const GRACE: Duration = Duration::from_secs(7 * 86_400);
 
 /// A request with a valid access token for the file in its path.
 pub(super) struct EditorRequest {
     pub(super) call: Call,
     pub(super) grant: EditorGrant,
     pub(super) headers: HeaderMap,
+    /// The token is past its expiry, and within [`GRACE`].
+    pub(super) is_expired: bool,
 }
 
 impl EditorRequest {
     pub(super) fn header(&self, name: &str) -> Option<&str> {
         header(&self.headers, name)
     }
+
+    /// Refuses an expired token, unless its session has held the file's lock since before the
+    /// expiry. The refusal does not name the lock.
+    pub(super) fn require_live_session(&self, file: &EditorFile) -> Result<(), Refusal> {
+        let named = self.header("x-wopi-oldlock").or(self.header("x-wopi-lock"));
+        let holds_lock = file.editor_lock.as_ref().is_some_and(|lock| {
+            lock.editor_id() == named && lock.created_at < self.grant.expires_at
+        });
+        if self.is_expired && !holds_lock {
+            return Err(Refusal::EditorLockMismatch { current: None });
+        }
+        Ok(())
+    }
+
+    /// Returns when the version was written that this session's content builds on. A read of a
+    /// version that is newer than the token does not count, because it may be another viewer's.
+    pub(super) fn loaded(&self, file: &EditorFile) -> Timestamp {
+        match file.editor_base {
+            Some(base) if base.is_saved() => base.loaded,
+            Some(base) => base.loaded.min(self.grant.opened.unwrap_or(base.loaded)),
+            None => self.grant.opened.unwrap_or(file.written_at),
+        }
+    }
+}
+
+/// Returns whether a request saves, or keeps or releases a lock. None of these reads the file.
+fn finishes_session(parts: &Parts) -> bool {
+    let operation = header(&parts.headers, "x-wopi-override");
+    parts.method == Method::POST
+        && (parts.uri.path().ends_with("/contents")
+            || matches!(operation, Some("LOCK" | "REFRESH_LOCK" | "UNLOCK")))
 }
 
 /// Returns a header that is present, not empty and UTF-8.
@@ -41,7 +80,8 @@ impl FromRequestParts<WopiState> for EditorRequest {
         let token = pairs.find_map(|pair| pair.strip_prefix("access_token="));
         let token = token.or_else(|| api_http::extract::bearer(&parts.headers).ok());
         let token = token.unwrap_or_default();
-        let grant = state.ops.editor().verify_editor_token(token).await?;
+        let grace = if finishes_session(parts) { GRACE } else { Duration::ZERO };
+        let grant = state.ops.editor().verify_editor_token(token, grace).await?;
         let grant = grant.filter(|grant| id.is_some_and(|id| id.0 == grant.file.to_string()));
         let Some(grant) = grant else {
             let message = "The access token has expired or is for another file. Open it again.";
@@ -56,7 +96,8 @@ impl FromRequestParts<WopiState> for EditorRequest {
         }
         let call = crate::grant::call(parts, &grant, "office editor");
         api_http::limits::admit(&parts.extensions, state, &call, Some(token)).await?;
-        Ok(Self { call, grant, headers: parts.headers.clone() })
+        let is_expired = grant.expires_at <= state.world.wall();
+        Ok(Self { call, grant, headers: parts.headers.clone(), is_expired })
     }
 }
 

@@ -79,6 +79,7 @@ fn is_last_save_of_onlyoffice(request: &EditorRequest) -> bool {
 async fn replaceable(state: &WopiState, request: &EditorRequest) -> Result<EditorFile, OpError> {
     let (files, id) = (state.ops.files(&request.call), request.grant.file);
     let file = files.stat_for_editor(id).await?;
+    request.require_live_session(&file)?;
     let loaded =
         request.header("x-cool-wopi-timestamp").or(request.header("x-lool-wopi-timestamp"));
     // The timestamp does the work of a lock that has expired or was never taken. WOPI lets an
@@ -94,18 +95,22 @@ async fn replaceable(state: &WopiState, request: &EditorRequest) -> Result<Edito
             return Err(Refusal::EditorLockMismatch { current: other.map(str::to_owned) }.into());
         }
     }
+    let known = request.loaded(&file);
     let is_outdated = match (loaded, file.editor_base) {
         (Some(loaded), _) => loaded.parse().ok() != Some(file.written_at),
         // Collabora omits it when the user chooses to overwrite, but also after a failed upload.
-        (None, Some(base)) if is_collabora(request) => !base.knows(file.written_at),
+        (None, Some(base)) if is_collabora(request) => {
+            known != file.written_at && base.reported != Some(file.written_at)
+        }
         (None, _) if file.size == 0 => false,
         // Other editors never send it, and do not ask their user before they save again.
-        (None, Some(base)) => base.loaded != file.written_at,
-        (None, None) => file.is_written_under_editor_lock(),
+        (None, Some(_)) => known != file.written_at,
+        (None, None) => known != file.written_at || file.is_written_under_editor_lock(),
     };
     if is_outdated {
-        if let Some(base) = file.editor_base.filter(|_| is_collabora(request)) {
-            files.set_editor_base(id, EditorBase { reported: Some(file.written_at), ..base }).await;
+        if is_collabora(request) {
+            let base = EditorBase { loaded: known, reported: Some(file.written_at) };
+            files.set_editor_base(id, base).await;
         }
         return Err(Refusal::PreconditionFailed.into());
     }
@@ -126,7 +131,7 @@ async fn saved(
     };
     // If another write followed at once, the editor must not take that one for its own.
     let written_at = before.filter(|_| version != current.version).unwrap_or(current.written_at);
-    files.set_editor_base(file, EditorBase::new(written_at)).await;
+    files.set_editor_base(file, EditorBase::saved(written_at)).await;
     let response = Json(json!({"LastModifiedTime": written_at.to_string()})).into_response();
     Ok(with_version(response, version))
 }

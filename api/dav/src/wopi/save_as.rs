@@ -60,12 +60,14 @@ pub(super) async fn put_relative_file(
     };
     let ItemId::File(file) = view.id else { unreachable!("content is committed to a file") };
     let writable_name = view.item.map(|item| item.name);
-    let grant = EditorGrant { file, writable_name, ..request.grant.clone() };
+    let copy = state.ops.files(&request.call).stat_for_editor(file).await;
+    let opened = copy.ok().map(|copy| copy.written_at);
+    let grant = EditorGrant { file, writable_name, opened, ..request.grant.clone() };
     let token = state.ops.editor().sign_editor_grant(&grant).await?;
     let url = format!("{}?access_token={token}", launch::source_url(state, file));
     let page = launch::host_page_url(state, file);
     // Collabora takes this time for that of the open document, and sends it with its next save.
-    let loaded = source.editor_base.map_or(source.written_at, |base| base.loaded);
+    let loaded = request.loaded(&source);
     let saved = json!({
         "Name": name,
         "Url": url,

@@ -40,7 +40,8 @@ pub const CO_EDITORS_MAX: usize = 256;
 pub struct EditorBase {
     /// The version that it last read or wrote.
     pub loaded: Timestamp,
-    /// A later version, because of which a save was refused. The user may choose to overwrite it.
+    /// The version in the answer to its last save: the one that it wrote, or a later one because
+    /// of which the save was refused. The user may choose to overwrite that.
     pub reported: Option<Timestamp>,
 }
 
@@ -49,8 +50,13 @@ impl EditorBase {
         Self { loaded, reported: None }
     }
 
-    pub fn knows(self, written_at: Timestamp) -> bool {
-        self.loaded == written_at || self.reported == Some(written_at)
+    pub const fn saved(written_at: Timestamp) -> Self {
+        Self { loaded: written_at, reported: Some(written_at) }
+    }
+
+    /// Returns whether the editor wrote the version that it has loaded.
+    pub fn is_saved(self) -> bool {
+        self.reported == Some(self.loaded)
     }
 }
 

@@ -98,6 +98,7 @@ async fn direct_url(request: &AppRequest) -> OcsResult {
         password_epoch: caller.and_then(|user| user.password_epoch),
         writable_name: None,
         token: caller.and_then(|user| user.token),
+        opened: None,
     };
     let token = state.ops.media_player().sign_editor_grant(&grant).await?;
     Ok(json!({"url": request.url(&format!("/remote.php/direct/{token}"))}))
@@ -108,7 +109,8 @@ pub(super) async fn stream(
     Path(token): Path<String>,
     parts: Parts,
 ) -> Result<Response, DavError> {
-    let Some(grant) = state.ops.media_player().verify_editor_token(&token).await? else {
+    let grant = state.ops.media_player().verify_editor_token(&token, Duration::ZERO).await?;
+    let Some(grant) = grant else {
         let message = "This URL has expired. Open the file again.";
         return Err(DavError::new(StatusCode::NOT_FOUND, message));
     };
