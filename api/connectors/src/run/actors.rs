@@ -34,6 +34,8 @@ pub(super) struct Actor {
     pub(super) is_limited: bool,
     /// The user created the item, and the row that said so was purged with it.
     pub(super) is_former_author: bool,
+    /// The user created the item, whether or not it still exists.
+    pub(super) is_creator: bool,
     pub(super) is_deleted: bool,
     /// Of an edit: the number of the last version that the user wrote.
     pub(super) version: Option<u32>,
@@ -164,6 +166,8 @@ impl Actors<'_> {
                 user,
                 is_limited,
                 is_former_author,
+                is_creator: is_former_author
+                    || row.as_ref().is_some_and(|it| it.created_by == user),
                 is_deleted,
                 version,
                 chose_folder,

@@ -9,10 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
 use api_connectors_source::{Acl, Entry, EntryKind, Rights};
+use api_ops::meta::table;
 use api_ops::meta::table::connector::RunMode;
 use api_ops::meta::table::item::{ItemId, Parent};
+use api_ops::meta::table::save::NameHistories;
 use api_sync_core::{is_within, join, split};
-use node_base::{UserId, save_names};
+use node_base::{Name, NamePolicy, UserId, save_names};
 
 use super::actors::{self, Action, Actor, Question};
 use super::commit::for_each;
@@ -142,10 +144,8 @@ impl<'a> Authorizer<'a> {
         Some(stamp(&entry).id)
     }
 
-    /// Without a target folder, the share's roles decide who creates items at the top.
     async fn may_create(&self, user: UserId, folder: &str) -> Result<bool, Failure> {
-        Ok(folder.is_empty() && self.pass.snapshot.root.is_none()
-            || self.rights.on_folder(user, folder).await? & Rights::CREATE != 0)
+        Ok(self.rights.on_folder(user, folder).await? & Rights::CREATE != 0)
     }
 
     /// Like [`Self::may_create`], for the folder with this record. One that the source has lost is
@@ -177,13 +177,9 @@ impl<'a> Authorizer<'a> {
         if matches!(change.action, Action::Edit(_)) {
             return Ok(writes);
         }
-        let (entry, (folder, name)) = (self.pass.entry(place)?, split(change.path));
-        let sets_aside = change.action == Action::Move
-            && entry.kind == EntryKind::File
-            && folder == split(change.recorded).0
-            && save_names::is_backup_of(name, entry.name());
         if rights & Rights::DELETE == 0 {
-            let is_save = writes && (sets_aside || is_scratch(&entry));
+            // A run may have copied what the user's program created during a save.
+            let is_save = writes && actor.is_creator && is_scratch(&self.pass.entry(place)?);
             if !is_save || !self.may_create(actor.user, split(place).0).await? {
                 return Ok(false);
             }
@@ -423,6 +419,22 @@ impl Pass<'_> {
         Ok(limited)
     }
 
+    /// Returns whether a change is the first step of a save in progress. The document then returns
+    /// to its name, so the source need not follow.
+    async fn is_set_aside(&self, change: UserChange<'_>) -> Result<bool, Stop> {
+        let record = self.snapshot.records.get(change.recorded);
+        let Some((_, record)) = record.filter(|_| change.action == Action::Move) else {
+            return Ok(false);
+        };
+        let Ok(name) = Name::new(&record.name, NamePolicy::Any) else { return Ok(false) };
+        let name: String = name.key(NamePolicy::Portable).into();
+        let key = (self.run.view.tenant, self.folder_target(record.parent), name);
+        let ops = self.run.ops();
+        let row = ops.read_local(move |tables| table::get::<NameHistories>(tables, &key)).await?;
+        let vacancy = row.and_then(|row| row.vacancy);
+        Ok(vacancy.is_some_and(|it| it.document == change.item && ops.world.wall() < it.until))
+    }
+
     /// Undoes the changes that their users may not make at the source. A change that cannot be
     /// checked or undone is added to `stuck`. Returns whether the pass must be planned again.
     pub(super) async fn authorize(&self, stuck: &mut BTreeSet<String>) -> Result<bool, Stop> {
@@ -451,12 +463,17 @@ impl Pass<'_> {
         let denied = std::mem::take(&mut *lock(&denied));
         let is_conclusive = !denied.is_empty() && authorizer.rights.is_conclusive().await?;
         let (mut undone, mut waiting) = (BTreeSet::new(), Vec::new());
+        let stuck_before = stuck.len();
         for (position, verdict) in denied {
             let (change, ref actors) = changes[position];
             let result = match verdict {
                 // The next pass sees what is left of it.
                 _ if is_within(&undone, change.path) => continue,
                 Err(failure) => Err(failure),
+                Ok(_) if self.is_set_aside(change).await? => {
+                    stuck.insert(id_text(change.item));
+                    continue;
+                }
                 Ok(_) if !is_conclusive => Err(Failure::Path(UNCERTAIN.to_owned())),
                 Ok(users) => {
                     Box::pin(self.undo_forbidden(&authorizer, change, actors, &users)).await
@@ -475,6 +492,6 @@ impl Pass<'_> {
             stuck.insert(id_text(change.item));
             lock(&self.run.errors).insert(change.path.to_owned(), message.clone());
         }
-        Ok(!waiting.is_empty())
+        Ok(stuck.len() > stuck_before)
     }
 }

@@ -3,11 +3,25 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_ops::meta::command::connector::{ChangeAction, ConnectorChange};
-use api_ops::meta::table::connector::SyncRecord;
+use api_ops::meta::table::connector::{SourceStamp, SyncRecord};
 use api_ops::meta::table::item::{ItemId, Parent};
 use api_sync_core::{join, rebased};
 
 pub(super) type Records = BTreeMap<String, (ItemId, SyncRecord)>;
+
+/// Returns a record at the top that has only a name.
+pub(super) fn named(name: String) -> SyncRecord {
+    SyncRecord {
+        parent: None,
+        name,
+        source: SourceStamp::default(),
+        version: None,
+        sha256: None,
+        conflict: None,
+        is_exported: false,
+        revision: 0,
+    }
+}
 
 /// Records that cannot be reached from `root` are left out. That is safe: without a record, both
 /// sides are merged and nothing is deleted.
@@ -81,24 +95,15 @@ mod tests {
     use std::collections::BTreeMap;
 
     use api_ops::meta::command::connector::ChangeAction;
-    use api_ops::meta::table::connector::{SourceStamp, SyncRecord};
+    use api_ops::meta::table::connector::SyncRecord;
     use api_ops::meta::table::item::ItemId;
     use proptest::collection::btree_set;
     use proptest::prelude::{prop_assert, prop_assert_eq, proptest};
 
-    use super::{Records, by_path, differences, rebase};
+    use super::{Records, by_path, differences, named, rebase};
 
     fn folders<'a>(paths: impl IntoIterator<Item = &'a str>) -> Records {
-        let record = SyncRecord {
-            parent: None,
-            name: String::new(),
-            source: SourceStamp::default(),
-            version: None,
-            sha256: None,
-            conflict: None,
-            is_exported: false,
-            revision: 0,
-        };
+        let record = named(String::new());
         let row = |number: u128| (ItemId::Folder(number.into()), record.clone());
         paths.into_iter().zip(1..).map(|(path, number)| (path.to_owned(), row(number))).collect()
     }

@@ -107,7 +107,7 @@ impl Pass<'_> {
         Ok(self.run.ops().propose_as_node(report).await?)
     }
 
-    fn folder_target(&self, folder: Parent) -> Target {
+    pub(super) fn folder_target(&self, folder: Parent) -> Target {
         folder.map_or(Target::Share(self.run.view.row.share), |id| Target::Item(ItemId::Folder(id)))
     }
 

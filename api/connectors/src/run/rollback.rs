@@ -10,11 +10,11 @@
 use api_ops::meta::command::connector::{ChangeAction, ConnectorChange};
 use api_ops::meta::query::connector::TargetTree;
 use api_ops::meta::table;
-use api_ops::meta::table::connector::{ConnectorKind, SourceStamp, SyncRecord, SyncRecords};
+use api_ops::meta::table::connector::{ConnectorKind, SyncRecords};
 use api_ops::meta::table::item::ItemId;
 
-use super::Run;
 use super::error::Stop;
+use super::{Run, records};
 use crate::lock;
 
 fn marker_id() -> ItemId {
@@ -27,17 +27,7 @@ fn position_id() -> ItemId {
 
 /// Returns the change that stores a text in place of an item's record.
 fn marker(id: ItemId, text: String) -> ConnectorChange {
-    let record = Some(SyncRecord {
-        parent: None,
-        name: text,
-        source: SourceStamp::default(),
-        version: None,
-        sha256: None,
-        conflict: None,
-        is_exported: false,
-        revision: 0,
-    });
-    ConnectorChange { record, ..ChangeAction::Keep(id).into() }
+    ConnectorChange { record: Some(records::named(text)), ..ChangeAction::Keep(id).into() }
 }
 
 impl Run {

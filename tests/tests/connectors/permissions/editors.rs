@@ -8,7 +8,7 @@ use tests::Client;
 use tests_remote::{Ace, Graph, Samba};
 
 use super::Site;
-use super::entitlement::nt_server;
+use super::entitlement::{DELETE, nt_server};
 use crate::connectors::{ADMIN, Admin, assert_run, local_tree, node};
 
 const ALICE: usize = 0;
@@ -85,6 +85,32 @@ fn a_new_item_stays_back_if_any_of_its_writers_may_not_create_it() {
     site.assert_private_copy(CAROL, "Public/New/carol.txt", "by 2");
     let shared = &site.items()["Public/edited.txt"];
     assert!(site.downloads(ALICE, shared) && site.downloads(CAROL, shared));
+}
+
+#[test]
+fn a_file_with_a_backup_name_is_renamed_only_by_a_user_who_may_delete_it() {
+    let site = site_with(&["plan.bak"]);
+    let acl = [Ace::deny("carol", DELETE, 0), Ace::allow("eng", Ace::MODIFY, 0)];
+    site.samba.user(Samba::ADMIN).set_acl("Public/plan.bak", true, &acl).expect("a file");
+    site.sync();
+    for (user, expected) in [(CAROL, "plan.bak"), (ALICE, "other.txt")] {
+        assert_eq!(site.rename_as(user, "Public/plan.bak", "other.txt"), 200);
+        let run = site.sync();
+        let names = Vec::from_iter(local_tree(&site.samba.path().join("Public")).into_keys());
+        assert_eq!(names, [expected], "{run:#}");
+    }
+}
+
+#[test]
+fn an_item_at_the_top_needs_the_right_to_create_it_in_the_base_folder() {
+    let site = site_with(&[]);
+    withdraw(&site, "");
+    site.put_as(ALICE, "alice.txt", "by alice");
+    site.put_as(CAROL, "carol.txt", "by carol");
+    let run = site.sync();
+    assert!(site.samba.path().join("alice.txt").exists(), "{run:#}");
+    site.assert_private_copy(CAROL, "carol.txt", "by carol");
+    assert!(site.inbox(CAROL).contains("do not let you create 'carol.txt'"));
 }
 
 #[test]

@@ -14,9 +14,8 @@ use crate::connectors::{
 };
 
 const ALICE: usize = 0;
-const BOB: usize = 1;
 const CAROL: usize = 2;
-const DELETE: u32 = 0x1_0000;
+pub(super) const DELETE: u32 = 0x1_0000;
 const READ_ONLY: u32 = 1;
 
 impl Site {
@@ -175,9 +174,7 @@ fn entitled_users_and_administrators_raise_no_alarm_needs_root() {
     ["own.txt", "own-edit.txt"]
         .iter()
         .for_each(|it| site.put_as(CAROL, &format!("Public/{it}"), it));
-    // The share's roles decide at the top.
-    site.put_as(BOB, "top.txt", "top");
-    assert_run(&site.sync(), "succeeded", &[("pushed", 3)]);
+    assert_run(&site.sync(), "succeeded", &[("pushed", 2)]);
     let (root, admin) = (site.samba.path(), &site.admin);
     for (name, to) in
         [("del", "Eng"), ("edit", "Eng"), ("admin-del", "Hidden"), ("admin-edit", "Hidden")]
@@ -258,6 +255,7 @@ fn a_user_who_may_not_delete_a_file_saves_it_but_does_not_rename_it() {
         dav("MOVE", "a.txt", "a.txt~");
         if is_interrupted {
             assert_eq!(site.sync()["status"], "succeeded");
+            assert_eq!(owner.read("Public/a.txt").unwrap(), b"second");
         }
         dav("MOVE", "~WRD0001.tmp", "a.txt");
         let run = site.sync();
@@ -281,6 +279,12 @@ fn a_user_who_may_not_delete_a_file_saves_it_but_does_not_rename_it() {
     let run = site.sync();
     assert_eq!(owner.read("Public/a.txt").unwrap(), b"fourth", "{run:#}");
     assert!(!site.inbox(CAROL).contains("do not let you"));
+
+    // A backup name is no way around the server's permissions.
+    assert_eq!(site.rename_as(CAROL, "Public/a.txt", "a.bak"), 200);
+    let run = site.sync();
+    assert_eq!(owner.read("Public/a.txt").unwrap(), b"fourth", "{run:#}");
+    assert!(site.inbox(CAROL).contains("do not let you move 'a.txt'"));
     assert_eq!(site.rename_as(ALICE, "Public/a.txt", "b.txt"), 200);
     assert_run(&site.sync(), "succeeded", &[("moved", 1)]);
 }
