@@ -103,6 +103,7 @@ fn back_up(args: &BackupArgs) -> Result<(), Failure> {
         return Err(Failure::new(Exit::Usage, "--to takes a directory")
             .hint("back up to a bucket with `scaidrived backup schedule`"));
     }
+    crate::mounts::require_mounted(&args.to)?;
     let runtime = runtime()?;
     block_on(&runtime, async {
         let world = RealWorld::client(runtime.handle());
@@ -120,6 +121,7 @@ fn back_up(args: &BackupArgs) -> Result<(), Failure> {
         };
         session.release_pin().await;
         let report = result?;
+        crate::mounts::remember(&args.to);
         print_report(args, &report, world.now().since(started).as_secs_f64())?;
         if report.number == 1 {
             warn(&format!(
@@ -257,8 +259,17 @@ impl BackupSession<'_> {
             (self.cluster_id().await?, Vec::new())
         };
         let reread = if self.args.repair { Verification::Full } else { Verification::Rolling };
+        let omitted = match self.args.admin.call_async(endpoints::BACKUP_OMITTED_KEYS, &()).await {
+            // The node runs an older release.
+            Err(failure) if failure.is_not_found() => None,
+            omitted => omitted?.filter(|_| !is_encrypted),
+        };
         let begin = DirectoryBackup::begin_with(&self.world, path, cluster, keys, reread);
         let mut backup = begin.await.map_err(failed)?;
+        if let Some(omitted) = omitted {
+            let result = backup.writer.omit_access_keys(omitted.cluster_key.as_ref());
+            result.map_err(|error| repository_failure(&error))?;
+        }
         if let Err(failure) = self.copy(&mut backup).await {
             backup.writer.abort().await;
             return Err(failure);

@@ -57,9 +57,9 @@ impl S3Args {
             location.to_owned()
         } else {
             let path = std::path::absolute(input::path(location).map_err(usage)?);
-            path.map_err(|error| usage(format!("invalid directory: {error}")))?
-                .display()
-                .to_string()
+            let path = path.map_err(|error| usage(format!("invalid directory: {error}")))?;
+            crate::mounts::require_mounted(&path)?;
+            path.display().to_string()
         };
         let read = |path: &Option<PathBuf>| path.as_deref().map(read_file).transpose();
         Ok(BackupTarget {

@@ -35,6 +35,7 @@ mod lost_files;
 mod mail;
 mod manual;
 mod memory;
+mod mounts;
 mod output;
 mod ownership;
 mod progress;

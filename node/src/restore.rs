@@ -253,6 +253,7 @@ async fn restore(
     flags: &str,
     as_json: bool,
 ) -> Result<(), Failure> {
+    settings.data_dirs.iter().try_for_each(|folder| crate::mounts::require_mounted(folder))?;
     let (started, address) = (world.now(), advertised(settings)?);
     let mut progress = Progress::counting(world, "restored", 0);
     let show = Box::new(|done, all| progress.show_of(done, all));
@@ -323,7 +324,10 @@ fn restore_failure(error: &RestoreError) -> Failure {
         RestoreError::NotEmpty { .. } | RestoreError::OtherRestore { .. } => {
             Failure::because("nothing was restored", error).exit(Exit::Conflict)
         }
-        RestoreError::TenantArchive | RestoreError::NoKey | RestoreError::Provider(_) => {
+        RestoreError::TenantArchive
+        | RestoreError::NoKey
+        | RestoreError::Provider(_)
+        | RestoreError::KeyFile(_) => {
             Failure::because("nothing was restored", error).exit(Exit::Usage)
         }
         error => Failure::because("the restore failed", error)

@@ -100,6 +100,7 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
     save_address(&real.world, settings, &addresses.cluster);
     crate::mail::install(node.ops(), smtp, settings, &addresses.public_url).await;
     let data_dir = first_data_dir(settings);
+    crate::mounts::remember(&data_dir);
     let routes = node.socket_router().merge(crate::host::attach(&real.world, &node, &data_dir));
     let private = (private_socket(&data_dir)?, routes);
     let ready = Ready {
@@ -235,7 +236,11 @@ async fn resolve_node_id(
     let world = RealWorld::client(handle);
     // Only a joining node needs an address here.
     let mut address = String::new();
-    match (identity(&world, settings).await?, &settings.join) {
+    let known = identity(&world, settings).await?;
+    if known.is_none() {
+        crate::mounts::require_mounted(&first_data_dir(settings))?;
+    }
+    match (known, &settings.join) {
         (Some(_), _) => check_address_change(&world, settings).await?,
         (None, Some(join)) => address = advertised_for_join(&join.via, settings)?,
         (None, None) => {

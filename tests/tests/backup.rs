@@ -264,3 +264,30 @@ fn verification_covers_every_backup_and_the_stored_key_survives_one_loss() {
     let refused = server.try_command(&["backup", "--to", &from]);
     assert!(refused.code == Some(5) && refused.errors.contains("backup.key"), "{refused:?}");
 }
+
+#[test]
+fn nothing_is_written_where_a_drive_is_not_mounted() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let (disk, fstab) = (home.path().join("disk"), home.path().join("fstab"));
+    fs::create_dir(&disk).expect("writable");
+    fs::write(&fstab, format!("/dev/sdx1 {} ext4 defaults 0 2\n", disk.display())).expect("a file");
+    let start_at = |folder: &Path| {
+        let mut start = Start::at(folder);
+        start.environment.push(("LIBMOUNT_FSTAB".to_owned(), fstab.display().to_string()));
+        start
+    };
+    let (code, said) = start_at(&disk.join("data")).try_ready().err().expect("a refusal");
+    assert!(code == Some(5) && said.contains("nothing is mounted"), "{said}");
+    let server = start_at(&home.path().join("data")).ready();
+
+    // The drive is not in fstab, but an earlier backup has found it there.
+    let known = home.path().join("scaidrived");
+    fs::create_dir(&known).expect("writable");
+    fs::write(known.join("mount-points"), format!("{}\n", disk.display())).expect("a file");
+    for (to, code) in [(disk.join("backups"), 5), (home.path().join("backups"), 0)] {
+        let mut command = Command::new(binary("scaidrived"));
+        command.args(["backup", "--to"]).arg(&to).arg("--data-dir").arg(server.data_dir());
+        let ran = Ran::of(command.env("XDG_STATE_HOME", home.path()));
+        assert_eq!((ran.code, to.exists()), (Some(code), code == 0), "{}", ran.errors);
+    }
+}

@@ -78,7 +78,8 @@ pub use api_types::v1::transfers::{
 };
 pub use api_types::v1::users::AdminRole;
 pub use backup::{
-    BackupKeys, BackupKeysRequest, BackupPin, ChunksRequest, GONE, InTarget, LOST, PinRequest,
+    BackupKeys, BackupKeysRequest, BackupPin, ChunksRequest, GONE, InTarget, LOST, OmittedKeys,
+    PinRequest,
 };
 pub use backup_repair::LostBatch;
 pub use brand::{BrandLevel, BrandRequest};
@@ -206,6 +207,7 @@ fn backup_routes() -> Routes {
         .serve(endpoints::BACKUP_PIN, backup::hold)
         .serve(endpoints::BACKUP_CLUSTER_ID, backup::cluster_id)
         .serve(endpoints::BACKUP_KEYS, backup::keys)
+        .serve(endpoints::BACKUP_OMITTED_KEYS, backup::omitted_keys)
         .serve(endpoints::BACKUP_TABLES, backup::tables)
         .serve(endpoints::BACKUP_CHUNKS, backup::chunks)
         .serve(endpoints::BACKUP_STATUS, |State(state), ()| {

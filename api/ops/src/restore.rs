@@ -68,7 +68,11 @@ impl<'a> BatchWriter<'a> {
         }
         let (ops, lease, tenant) = (&self.job.ops, self.job.lease, self.tenant);
         let mut batch = Box::new(batch);
-        let status = if ops.read_local(level::active).await? >= feature::LATER_RESTRICTIONS {
+        let level = ops.read_local(level::active).await?;
+        if level < feature::PENDING_DELIVERY {
+            batch.actions.retain(|action| !matches!(action, Action::Infection { .. }));
+        }
+        let status = if level >= feature::LATER_RESTRICTIONS {
             ops.propose_as_node(ApplyRestrictedBatch { lease, tenant, batch, origins, issues })
                 .await?
         } else {

@@ -38,11 +38,19 @@ async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
     let Job { checkpoint, mut progress, .. } = job.read().await?;
     let mut after = postcard::from_bytes(&checkpoint).ok();
     let repository = Box::pin(backups.repository()).await?;
-    let snapshot = Box::pin(newest_readable(&repository)).await?;
+    let snapshot = match Box::pin(newest_readable(&repository)).await {
+        Err(RepositoryError::Empty { .. }) if repository.has_uploads().await? => None,
+        snapshot => Some(snapshot?),
+    };
     loop {
         let wanted = job.ops.chunk_repair().next_lost(after).await?;
         let Some(last) = wanted.last().copied() else { break };
-        let intact = snapshot.chunks(&wanted).await?.into_iter().flatten().collect();
+        let mut found: Vec<_> = match &snapshot {
+            Some(snapshot) => snapshot.chunks(&wanted).await?.into_iter().map(Result::ok).collect(),
+            None => vec![None; wanted.len()],
+        };
+        Box::pin(repository.salvage(&wanted, &mut found)).await?;
+        let intact = found.into_iter().flatten().collect();
         progress.done += Box::pin(job.ops.chunk_repair().replace(last.0, intact)).await?;
         after = Some(last);
         let checkpoint = postcard::to_stdvec(&last).unwrap_or_default();

@@ -13,7 +13,7 @@ use raft_meta::command::backup::PARTIAL_RESTORE_JOB;
 use raft_meta::command::partial_restore::{ACTIONS_MAX, Action, Batch, Origin, RestoreSource};
 use raft_meta::command::{JobReport, LeaseStatus, NewChunk};
 use raft_meta::outcome::Invalid;
-use raft_meta::query::partial_restore::{self as restores, plan, purged};
+use raft_meta::query::partial_restore::{self as restores, moved, plan, purged};
 use raft_meta::query::{self};
 use raft_meta::table::audit::Events;
 use raft_meta::table::conflict::VersionCounters;
@@ -118,7 +118,22 @@ async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
         let purged = Box::pin(find_purged(ops, &mut history, selection, origins.clone())).await?;
         let ended =
             backup.query(|it| history.ended_above(it, selection, &origins, &purged)).await?;
-        let issues = history.restrict(selection, (&mut batch, origins.as_slice()), &purged, &ended);
+        let mut issues =
+            history.restrict(selection, (&mut batch, origins.as_slice()), &purged, &ended);
+        let gone = (origins.as_slice(), &purged);
+        let routes = backup.query(|it| moved::routes(it, &history, selection, gone)).await?;
+        if !routes.is_empty() {
+            let (saved, origins) = (batch, origins.clone());
+            let limited = ops.read_linearizable(move |it| {
+                let mut batch = saved.clone();
+                let issues =
+                    moved::restrict(it, tenant, (&mut batch, origins.as_slice()), &routes)?;
+                Ok((batch, issues))
+            });
+            let more;
+            (batch, more) = Box::pin(limited).await?;
+            issues.extend(more);
+        }
         let named = plan::principals(&batch);
         let missing = ops.read_linearizable(move |it| restores::missing(it, tenant, named)).await?;
         let batch =
@@ -196,10 +211,9 @@ async fn next_batch(
         && metadata_bytes < BATCH_METADATA_BYTES
     {
         let (mut action, next) = backup.query(|tables| plan::at(tables, selection, cursor)).await?;
-        let attributes =
-            backup.query(|it| plan::attributes(it, selection, cursor, &action)).await?;
-        // An item and its attributes are committed together.
-        if attributes.is_some() && batch.actions.len() + 2 > ACTIONS_MAX {
+        let companions =
+            backup.query(|it| plan::companions(it, selection, cursor, &action)).await?;
+        if batch.actions.len() + 1 + companions.len() > ACTIONS_MAX {
             break;
         }
         if plant::on(Bug::DropRestoredAcl)
@@ -216,7 +230,7 @@ async fn next_batch(
             origins.push(origin);
         }
         batch.actions.push(action);
-        if let Some(action) = attributes {
+        for action in companions {
             metadata_bytes +=
                 postcard::to_stdvec(&action).map_or(BATCH_METADATA_BYTES, |it| it.len());
             batch.actions.push(action);

@@ -26,14 +26,16 @@ pub(crate) struct KnownDamage {
 }
 
 impl KnownDamage {
-    fn is_lost(&self, chunk: ChunkId) -> bool {
+    pub(super) fn has_lost(&self) -> bool {
+        !self.lost.is_empty() || self.lost_after.is_some()
+    }
+
+    pub(super) fn is_lost(&self, chunk: ChunkId) -> bool {
         self.lost.contains(&chunk) || self.lost_after.is_some_and(|last| chunk > last)
     }
 
     fn is_empty(&self) -> bool {
-        self.lost.is_empty()
-            && self.lost_after.is_none()
-            && self.suspects.as_ref().is_some_and(Suspects::is_empty)
+        !self.has_lost() && self.suspects.as_ref().is_some_and(Suspects::is_empty)
     }
 }
 

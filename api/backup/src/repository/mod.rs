@@ -8,6 +8,7 @@ mod listing;
 mod pack;
 mod prune;
 mod reuse;
+mod salvage;
 mod snapshot;
 #[cfg(test)]
 mod tests;

@@ -92,6 +92,8 @@ pub(crate) struct PrunePlan {
     pub(crate) known: BTreeSet<u32>,
     /// Packs that no writer will reuse unless a manifest lists them.
     abandoned: BTreeSet<Name>,
+    /// Uploads of failed runs that hold the last copy of a chunk.
+    last_uploads: BTreeSet<Name>,
 }
 
 /// Deletes objects, and continues after one that cannot be deleted.
@@ -147,7 +149,8 @@ impl Repository {
         let mut expired = Box::pin(self.expired(owner, retention, &BTreeMap::new())).await?;
         let damage = KnownDamage::default();
         let last_copies = Box::pin(self.keep_last_copies(&mut expired, &damage)).await?;
-        let plan = PrunePlan { expired, ..PrunePlan::default() };
+        let mut plan = PrunePlan { expired, ..PrunePlan::default() };
+        self.keep_last_uploads(&mut plan, &damage).await?;
         let (report, error) = Box::pin(self.execute(&plan)).await?;
         error.map_or(Ok(PruneReport { last_copies, ..report }), Err)
     }
@@ -189,6 +192,16 @@ impl Repository {
     pub(crate) async fn abandon_uploads(&self, plan: &mut PrunePlan) -> Result<()> {
         let objects = self.target.list(DATA).await?;
         plan.abandoned = objects.iter().filter_map(|object| pack_of(&object.name)).collect();
+        Ok(())
+    }
+
+    /// Takes the uploads of failed runs out of a plan if they hold the last copy of a chunk.
+    pub(crate) async fn keep_last_uploads(
+        &self,
+        plan: &mut PrunePlan,
+        damage: &KnownDamage,
+    ) -> Result<()> {
+        plan.last_uploads = Box::pin(self.last_uploads(damage)).await?;
         Ok(())
     }
 
@@ -239,6 +252,7 @@ impl Repository {
         let is_unused = |pack: &Name| {
             (pack.number < newest || plan.abandoned.contains(pack))
                 && !used.contains(pack)
+                && !plan.last_uploads.contains(pack)
                 && self.key(*pack).is_ok()
         };
         for object in target.list(DATA).await? {

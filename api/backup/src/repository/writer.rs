@@ -8,7 +8,9 @@ use bytes::Bytes;
 use node_base::{Sha256, sha256, sha256_each};
 use raft::DumpReader;
 use raft_meta::backup::{BackupChunk, needed};
-use raft_meta::stored_secrets;
+use raft_meta::secret::SealedSecret;
+use raft_meta::table::restore::SealedClusterKeys;
+use raft_meta::{MemoryTables, stored_secrets, table};
 
 use super::Repository;
 use super::format::{
@@ -92,6 +94,9 @@ pub struct SnapshotWriter {
     batch: Vec<(BackupChunk, Action)>,
     done_chunks: u64,
     omits_credentials: bool,
+    omits_access_keys: bool,
+    /// A row to add at its place in the order of keys.
+    inserted: Option<Row>,
 }
 
 impl SnapshotWriter {
@@ -118,6 +123,8 @@ impl SnapshotWriter {
             batch: Vec::new(),
             done_chunks: 0,
             omits_credentials: false,
+            omits_access_keys: false,
+            inserted: None,
         })
     }
 
@@ -130,6 +137,21 @@ impl SnapshotWriter {
         self.omits_credentials = true;
     }
 
+    /// Also leaves out the keys that open the running cluster, which needs feature level 7.
+    /// `cluster_key` is its random key, sealed with a key that no backup has.
+    ///
+    /// # Errors
+    /// If that key cannot be encoded.
+    pub fn omit_access_keys(&mut self, cluster_key: Option<&SealedSecret>) -> Result<()> {
+        self.omits_access_keys = true;
+        if let Some(sealed) = cluster_key {
+            let mut tables = MemoryTables::default();
+            table::put::<SealedClusterKeys>(&mut tables, &(), sealed)?;
+            self.inserted = tables.rows().next().map(|(key, value)| (key.to_vec(), value.to_vec()));
+        }
+        Ok(())
+    }
+
     /// Adds rows. Keys must ascend, also from call to call.
     ///
     /// # Errors
@@ -139,7 +161,13 @@ impl SnapshotWriter {
             if self.omits_credentials {
                 stored_secrets::remove_unprotected(&mut row)?;
             }
+            if self.omits_access_keys && !stored_secrets::remove_access_keys(&mut row)? {
+                continue;
+            }
             let (key, value) = row;
+            if let Some(inserted) = self.inserted.take_if(|inserted| inserted.0 < key) {
+                self.tables.add(&mut self.metadata, inserted).await?;
+            }
             if let Some(chunk) = needed(&key, &value)? {
                 self.info.chunks += 1;
                 self.info.chunk_bytes += u64::from(chunk.size);
@@ -161,7 +189,8 @@ impl SnapshotWriter {
     pub async fn add_table_bytes(&mut self, bytes: Option<&[u8]>) -> Result<()> {
         let Some(bytes) = bytes else {
             self.info.commands = take(&mut self.copy).end().map_err(invalid_source)?;
-            return Ok(());
+            let last = Vec::from_iter(self.inserted.take());
+            return self.add_rows(last).await;
         };
         let rows = self.copy.feed(bytes).map_err(invalid_source)?;
         self.add_rows(rows).await

@@ -113,6 +113,7 @@ impl Attempt<'_> {
             }
             tracing::warn!(backup = kept.number, reason = %kept, "an expired backup is kept");
         }
+        repository.keep_last_uploads(&mut plan, &damage).await?;
         // If the lease still holds, the plan is for this location, and no later run has begun.
         self.report().await?;
         for number in &plan.expired {

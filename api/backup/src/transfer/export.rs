@@ -176,6 +176,7 @@ impl Attempt<'_> {
                     *value = new;
                 }
                 rows.retain(|(key, value)| !are_grants || archive::is_sign_in(tenant, key, value));
+                rows.retain(|(key, value)| !archive::is_untrusted_verdict(key, value));
                 count += rows.len() as u64;
                 bytes += rows.iter().map(|row| (row.0.len() + row.1.len()) as u64).sum::<u64>();
                 if bytes > archive::METADATA_MAX {

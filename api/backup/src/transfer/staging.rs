@@ -11,7 +11,8 @@ use raft_meta::archive::{
 use raft_meta::table::cluster::Clusters;
 use raft_meta::table::identity::Grants;
 use raft_meta::table::job::StagingLayers;
-use raft_meta::table::people::Partners;
+use raft_meta::table::people::{AccountStatus, Partners, Tenants};
+use raft_meta::table::restore::SealedClusterKeys;
 use raft_meta::table::{self, Table};
 use raft_meta::{Writer, hidden, query};
 
@@ -98,7 +99,14 @@ impl Attempt<'_> {
         if cluster.is_none() && level >= feature::TRANSFER_CONTINUITY {
             ranges.push(archive::range_of::<Grants>(&()));
         }
-        let key = cluster.map_or_else(|| secrets_key(&self.key), |((), row)| row.cursor_key);
+        let tenants = read_table::<Tenants>(snapshot).await?;
+        let is_outdated = cluster.is_some()
+            || tenants.iter().any(|(_, row)| row.account_status == AccountStatus::Active);
+        let sealed = read_table::<SealedClusterKeys>(snapshot).await?.pop();
+        let key = sealed
+            .and_then(|((), sealed)| targets.secrets.unseal_cluster_key(&sealed))
+            .or(cluster.map(|((), row)| row.cursor_key))
+            .unwrap_or_else(|| secrets_key(&self.key));
         let roots = self.repository.credential_keys();
         let layers = read_small(snapshot, archive::range_of::<StagingLayers>(&())).await?;
         ranges.extend(TenantRows::layer_ranges(&layers)?);
@@ -123,8 +131,9 @@ impl Attempt<'_> {
             }
         }
         let (index, at) = (self.view.transfer.index, self.view.job.created_at);
-        let mut to = Destination { level, index, at, secret: [0; 32] };
-        targets.world.fill_random(&mut to.secret);
+        let purpose = format!("tenant import {}", self.job.lease.job);
+        let secret = targets.ops.cluster().derive_secret(purpose.as_bytes()).await?.0;
+        let to = Destination { level, index, at, secret, is_outdated };
         let prepare = targets.ops.state_machine().prepare_import;
         let mut prepared =
             tables.with(move |tables| prepare(rows, tables, to).map(Box::new)).await?;

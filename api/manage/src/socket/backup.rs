@@ -67,6 +67,13 @@ pub struct BackupKeys {
     pub scheduled_location: Option<String>,
 }
 
+/// Tells an unencrypted backup to leave out the keys that open the cluster.
+#[derive(Serialize, Deserialize)]
+pub struct OmittedKeys {
+    /// The cluster's random key under `secrets.key_file`, if that is set.
+    pub cluster_key: Option<api_ops::meta::secret::SealedSecret>,
+}
+
 /// A request about the backups in a target other than that of the schedule.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -124,6 +131,17 @@ pub(super) async fn keys(
     let schedule = state.ops.read_local(api_ops::meta::query::backup::schedule).await?;
     let scheduled_location = schedule.map(|schedule| schedule.target.location);
     Ok(Json(Some(BackupKeys { cluster: owner.cluster, keys, scheduled_location })))
+}
+
+/// Responds with `null` while an older release could restore the backup, which needs the keys.
+pub(super) async fn omitted_keys(
+    State(state): State<ApiState>,
+    (): (),
+) -> Result<Json<Option<OmittedKeys>>, ApiError> {
+    let level = state.ops.read_linearizable(api_ops::meta::query::level::active).await?;
+    let cluster_key = state.backups.targets.secrets.seal_cluster_key().await?;
+    let can_omit = level >= node_base::feature::WRAPPED_CREDENTIALS;
+    Ok(Json(can_omit.then_some(OmittedKeys { cluster_key })))
 }
 
 pub(super) async fn cluster_id(

@@ -33,7 +33,7 @@ use super::{
     BackupSchedule, BackupSnapshotList, BackupStatus, ChunksRequest, CreatedUser, DefaultQuota,
     DeletionChange, EncryptionStatus, InTarget, InTenant, Job, JoinToken, JoinTokenRequest,
     KeyCheck, KeyRequest, LinkAllRequest, LinkRequest, LinkedAccounts, LostBatch, NamedUser,
-    NewPartner, NewPassword, NewRole, NewStatus, NewTenant, ObjectId, Partners,
+    NewPartner, NewPassword, NewRole, NewStatus, NewTenant, ObjectId, OmittedKeys, Partners,
     PatchBackupSchedule, PausedIntegrations, PinRequest, QuotaLine, QuotaList, QuotaSelector,
     RepairRateRequest, ResumeIntegrations, RoleChange, RoleRequest, Rotation, ScrubRequest,
     ScrubStep, SetPassword, SetQuota, StartBackupRestore, StartBackupRun, StartTenantExport,
@@ -119,6 +119,7 @@ endpoints! {
     /// Responds with `null` if the cluster is not encrypted.
     BACKUP_KEYS: POST "/backup/keys", JsonBody<BackupKeysRequest> => Json<Option<BackupKeys>>;
     BACKUP_CLUSTER_ID: GET "/backup/cluster-id", () => Json<u128>;
+    BACKUP_OMITTED_KEYS: GET "/backup/omitted-keys", () => Json<Option<OmittedKeys>>;
     /// Streams a snapshot of the metadata, as a backup stores it.
     BACKUP_TABLES: GET "/backup/tables", () => Response;
     /// Responds with the length and the bytes of each chunk.

@@ -14,7 +14,6 @@ use raft_meta::query::{self};
 use raft_meta::table::acl::Target;
 use raft_meta::table::item::ItemId;
 use raft_meta::table::link::{Access, Action, LinkKind, LinkRefusal};
-use raft_meta::table::restore::Integration;
 use raft_meta::{Actor, LinkVisitor, Refusal};
 
 use super::LinkOps;
@@ -121,7 +120,7 @@ impl LinkOps<'_> {
             let Some(mut state) = link::find(tables, now, &key)? else { return Ok(None) };
             // Only visitors see the pause: lists and reports must show what resuming will open.
             if state.blocked.is_none()
-                && query::restore::is_paused_for(tables, Integration::Links, state.link.created_at)?
+                && query::restore::is_link_paused(tables, state.tenant, state.link.created_at)?
             {
                 state.blocked = Some(LinkRefusal::Disabled);
             }

@@ -8,6 +8,7 @@ mod second_stage;
 #[cfg(test)]
 pub(crate) mod tests;
 mod tree;
+mod verdicts;
 
 use std::ops::ControlFlow;
 
@@ -24,9 +25,13 @@ use raft_schema::table::listing::ListingBackfill;
 use raft_schema::table::offline::OfflinePolicies;
 use raft_schema::table::people::{AccountStatus, Tenants};
 use raft_schema::table::quota::Usages;
+use raft_schema::table::restore::{Integration, PausedTenants, TenantPause};
 use raft_schema::table::sign_in::{SignInPolicies, TenantSignIns};
 use raft_schema::table::{self, Table};
 use raft_schema::tables::{MemoryTables, Writer};
+
+const PAUSE_NOTE: &str = "The tenant's links, expiry and purges are paused. Repeat later \
+    revocations and legal holds, then run `scaidrived resume links expiry purges`.";
 
 fn ensure(condition: bool, problem: &str) -> Result<(), ArchiveError> {
     if condition { Ok(()) } else { Err(ArchiveError::Invalid(problem.to_owned())) }
@@ -96,11 +101,19 @@ pub(crate) fn prepare(
     } else if destination.level >= feature::TRANSFER_CONTINUITY {
         continuity::record_origins(tables, tenant)?;
     }
-    let notes = adapt::to_destination(tables, destination)?;
+    crate::restore::renew_link_secrets(tables, destination.secret)?;
+    let mut notes = adapt::to_destination(tables, destination)?;
+    if destination.is_outdated && destination.level >= feature::ROLLBACK_REPORTS {
+        let paused = Integration::PAUSED_BY_IMPORT.into();
+        let pause = TenantPause { imported_at: destination.at, paused };
+        table::put::<PausedTenants>(tables, &(tenant,), &pause)?;
+    }
+    notes.extend(table::has::<PausedTenants>(tables, &(tenant,))?.then(|| PAUSE_NOTE.to_owned()));
     table::delete::<Tenants>(tables, &(tenant,))?;
     tree::rebuild(tables)?;
     second_stage::check(tables)?;
     content::rebuild(tables, tenant)?;
+    verdicts::rebuild(tables, destination.level)?;
     recount(tables, tenant, destination.secret)?;
     table::delete::<ActiveLevels>(tables, &())?;
     table::delete::<ListingBackfill>(tables, &())?;

@@ -1,3 +1,5 @@
+mod from_backup;
+
 use node_base::crypto::KeyFingerprint;
 use node_base::{Duration, FolderId, Generation, LEVELS, NodeId, Sha256, TenantId, Timestamp};
 use proptest::prelude::{ProptestConfig, proptest};
@@ -42,6 +44,14 @@ pub(crate) struct Import {
 
 /// Prepares a tenant as an import from a backup of these tables does.
 pub(crate) fn prepare(tables: &MemoryTables, tenant: TenantId) -> Result<Import, ArchiveError> {
+    prepare_as(tables, tenant, false)
+}
+
+fn prepare_as(
+    tables: &MemoryTables,
+    tenant: TenantId,
+    is_outdated: bool,
+) -> Result<Import, ArchiveError> {
     let layers = TenantRows::layer_ranges(&rows_in(tables, range_of::<StagingLayers>(&())))?;
     let (mut rows, mut copy) = (TenantRows::new(tenant), MemoryTables::default());
     for range in raft_schema::archive::ranges(tenant)
@@ -52,7 +62,7 @@ pub(crate) fn prepare(tables: &MemoryTables, tenant: TenantId) -> Result<Import,
         rows_in(tables, range).into_iter().try_for_each(|row| rows.add(&mut copy, row))?;
     }
     let at = Timestamp::from_millis(1_800_000_000_000);
-    let to = Destination { level: LEVELS.newest, index: 2, at, secret: [7; 32] };
+    let to = Destination { level: LEVELS.newest, index: 2, at, secret: [7; 32], is_outdated };
     Ok(Import { tenant: super::prepare(rows, &mut copy, to)?, tables: copy })
 }
 

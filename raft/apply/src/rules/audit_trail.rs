@@ -85,7 +85,9 @@ fn configure(
 pub(crate) fn expire(txn: &mut Txn<'_>, limit: u32) -> Result<u32, Abort> {
     let mut removed = 0;
     for ((tenant,), policy) in table::all::<AuditPolicies>(txn.reader(), &())? {
-        if let Some(days) = policy.retention_days {
+        if let Some(days) = policy.retention_days
+            && !raft_meta::query::restore::is_expiry_paused_in(txn.reader(), tenant)?
+        {
             // Whole days, so that a tenant's events expire in one burst a day.
             let day = txn.now.millis().div_euclid(DAY_MS) - i64::from(days);
             let cutoff = Timestamp::from_millis(day * DAY_MS);

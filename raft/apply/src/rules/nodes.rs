@@ -22,7 +22,7 @@ use raft_schema::table::cluster::{
     Authorities, Authority, Clusters, DesiredRole, JoinToken, JoinTokens, Layouts, Node, Nodes,
     Releases, RepairRate, RepairRates,
 };
-use raft_schema::table::restore::{Integration, LastBackup, PausedIntegrations};
+use raft_schema::table::restore::{Integration, LastBackup, PausedIntegrations, PausedTenants};
 use raft_schema::tables::{Reader, TableError};
 
 use super::audit::{self, Draft};
@@ -149,10 +149,20 @@ fn run_as_operator(txn: &mut Txn<'_>, command: &ClusterCommand) -> Result<Comman
     Ok(output)
 }
 
-/// Resumes integrations that a restore has paused, and returns their names.
+/// Resumes integrations that a restore or an import has paused, and returns their names.
 fn resume(txn: &mut Txn<'_>, wanted: &[Integration]) -> Result<Vec<&'static str>, TableError> {
-    let paused = raft_meta::query::restore::paused(txn.reader())?.into_iter();
-    let (resumed, left): (Vec<_>, Vec<_>) = paused.partition(|kind| wanted.contains(kind));
+    let mut resumed = raft_meta::query::restore::paused(txn.reader())?;
+    resumed.retain(|kind| wanted.contains(kind));
+    for (tenant, mut row) in table::all::<PausedTenants>(txn.reader(), &())? {
+        row.paused.retain(|kind| !wanted.contains(kind));
+        if row.paused.is_empty() {
+            table::delete::<PausedTenants>(txn.tables, &tenant)?;
+        } else {
+            table::put::<PausedTenants>(txn.tables, &tenant, &row)?;
+        }
+    }
+    let mut left = raft_meta::query::restore::paused_in_cluster(txn.reader())?;
+    left.retain(|kind| !wanted.contains(kind));
     if left.is_empty() {
         table::delete::<PausedIntegrations>(txn.tables, &())?;
     } else {

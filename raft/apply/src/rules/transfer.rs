@@ -254,6 +254,7 @@ fn publish(txn: &mut Txn<'_>, transfer: &Transfer, row: &Tenant) -> Result<(), A
         };
         table::put::<Usages>(txn.tables, &key, &sum)?;
     }
+    super::antivirus::restored::honour_verdicts(txn, tenant)?;
     super::antivirus::job::start_for_import(txn, tenant)?;
     Ok(hidden::reveal(txn.tables, tenant)?)
 }

@@ -508,7 +508,9 @@ pub fn sweep_batch(
                 None => LinkState::read(tables, now, key)?
                     .is_some_and(|state| state.blocked == Some(LinkRefusal::Deleted)),
             };
-        batch.due.extend(is_due.then_some(key));
+        if is_due && !super::restore::is_expiry_paused_in(tables, key.0)? {
+            batch.due.push(key);
+        }
     }
     Ok(batch)
 }

@@ -166,7 +166,8 @@ fn active(tables: &dyn Reader, key: WebhookKey) -> Result<Option<Webhook>, Table
     if is_paused(tables, key)? {
         return Ok(None);
     }
-    let (row, paused) = (table::get::<Webhooks>(tables, &key)?, restore::paused(tables)?);
+    let (row, paused) =
+        (table::get::<Webhooks>(tables, &key)?, restore::paused_in_cluster(tables)?);
     Ok(row.filter(|row| row.is_enabled && !paused.contains(&integration(row))))
 }
 

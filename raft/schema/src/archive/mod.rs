@@ -11,7 +11,7 @@ use std::ops::ControlFlow;
 use node_base::{TenantId, Timestamp};
 
 pub use crate::table::range::{KeyRange, RawRow, page};
-pub use rows::{check_importable, is_sign_in, needs_continuity};
+pub use rows::{check_importable, is_sign_in, is_untrusted_verdict, needs_continuity};
 pub use rows::{range_of, ranges};
 
 use crate::outcome::Refusal;
@@ -60,8 +60,10 @@ pub struct Destination {
     pub level: u32,
     pub index: u64,
     pub at: Timestamp,
-    /// Random bytes that the archive's author cannot know. They do not affect the rows.
+    /// Bytes that the archive's author cannot know. Each attempt of one import has the same.
     pub secret: [u8; 32],
+    /// Whether the source went on after the snapshot, and may have revoked links or added holds.
+    pub is_outdated: bool,
 }
 
 /// Collects a tenant's rows from an archive or from a backup of a cluster. All calls take the same
@@ -108,6 +110,7 @@ impl TenantRows {
         {
             return Ok(());
         }
+        let value = value.filter(|value| !is_untrusted_verdict(&key, value));
         let Some(value) = value else { return Ok(tables.delete(&key)?) };
         self.count += 1;
         self.bytes += (key.len() + value.len()) as u64;

@@ -5,6 +5,7 @@ use node_base::TenantId;
 
 use crate::field;
 use crate::outcome::Refusal;
+use crate::table::antivirus::{ContentScans, ScanStatus};
 use crate::table::cluster::ActiveLevels;
 use crate::table::identity::{GrantKind, Grants};
 use crate::table::owner::owner_of;
@@ -50,6 +51,12 @@ pub(super) fn is_exported(tenant: TenantId, key: &[u8]) -> bool {
         ActiveLevels::KIND => parts.is_empty(),
         _ => rule_of(key) == ArchiveRule::Exported && parts.starts_with(&tenant.to_bytes()),
     })
+}
+
+/// Whether a row is a virus verdict that an archive leaves out: any but an infected one.
+pub fn is_untrusted_verdict(key: &[u8], value: &[u8]) -> bool {
+    let row = table::decode::<ContentScans>(key, value).ok().flatten();
+    row.is_some_and(|(_, verdict)| !matches!(verdict.status, ScanStatus::Infected(_)))
 }
 
 pub(super) fn refusal(problem: &str) -> Refusal {

@@ -7,6 +7,7 @@ use super::output::RedundantCopies;
 use super::{JobLease, LeaseStatus, NewChunk, ParentRef, commands};
 use crate::backup_target::StoredTarget;
 use crate::table::acl::Entry;
+use crate::table::antivirus::ScanVerdict;
 use crate::table::attribute::Attributes;
 use crate::table::dav::Properties;
 use crate::table::item::{Item, ItemId, Version};
@@ -109,15 +110,23 @@ pub enum Action {
         depth: u32,
         attributes: Attributes,
     },
+    /// The backup knows that this version of the last file is infected. It is in the same batch as
+    /// the version. Needs feature level 7.
+    Infection {
+        number: u32,
+        verdict: ScanVerdict,
+    },
 }
 
 impl Action {
     /// Returns the chunks that must be stored before the action is applied.
     pub fn chunks_mut(&mut self) -> Option<&mut Vec<NewChunk>> {
         match self {
-            Self::Share(_) | Self::Destination(_) | Self::Comments(_) | Self::Attributes { .. } => {
-                None
-            }
+            Self::Share(_)
+            | Self::Destination(_)
+            | Self::Comments(_)
+            | Self::Attributes { .. }
+            | Self::Infection { .. } => None,
             Self::Page(chunks) => Some(chunks),
             Self::Item(item) => item.version.as_mut().map(|version| &mut version.chunks),
             Self::Version { version, .. } => Some(&mut version.chunks),

@@ -26,13 +26,13 @@ tables! {
     /// A tenant with the default policy has no row.
     ScanPolicies(1012, "scan_policies"): (TenantId,) => UnscannedFiles,
         owner Tenant, tenant_archive Exported;
-    /// By [`ContentKey`]. A row is removed with its chunk. An archive has no verdicts, because the
-    /// importing cluster cannot trust them.
+    /// By [`ContentKey`]. A row is removed with its chunk. An archive has only the infected
+    /// verdicts, because the importing cluster cannot trust one that delivers content.
     ContentScans(1013, "content_scans"): (TenantId, Sha256, Sha256) => ScanVerdict,
-        owner Tenant, tenant_archive Omitted, where child_of Chunks[0, 1];
+        owner Tenant, tenant_archive Exported, where child_of Chunks[0, 1];
     /// Spares a download from reading a whole manifest. The manifest's first scan writes it.
     ManifestKeys(1014, "manifest_keys"): (TenantId, UploadId) => ContentKey,
-        owner Tenant, tenant_archive Omitted, where child_of Manifests[0, 1];
+        owner Tenant, tenant_archive Rebuilt, where child_of Manifests[0, 1];
     /// The [`content_id`] of each subject, by [lane](ScanPriority::lane) and log index. An entry
     /// stays while it is claimed, and may outlive its subject.
     ScanQueue(1015, "scan_queue"): (u8, u64, TenantId, ScanSubject) => Sha256,
@@ -47,7 +47,7 @@ tables! {
     /// The versions whose content is infected or released, for the administrators' list. Only the
     /// verdict decides whether content is delivered.
     InfectedVersions(1018, "infected_versions"): (TenantId, FileId, u32) => (),
-        owner Tenant, tenant_archive Omitted, on_item copy BuiltIn, move BuiltIn, restore BuiltIn,
+        owner Tenant, tenant_archive Rebuilt, on_item copy BuiltIn, move BuiltIn, restore BuiltIn,
         where child_of Versions[0, 1, 2];
     /// The same for the versions whose content could not be scanned. Needs feature level 7.
     UnscannedVersions(1120, "unscanned_versions"): (TenantId, FileId, u32) => (),

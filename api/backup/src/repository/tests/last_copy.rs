@@ -6,9 +6,11 @@ use std::ops::Range;
 use api_ops::CopiedChunk;
 use simulator_world::run;
 
-use super::{ONE, OWNER, back_up, content, id, open, rows};
+use super::{ONE, OWNER, back_up, content, id, open, rows, write};
 use crate::repository::format::{DATA, Location};
-use crate::repository::{Dependent, KnownDamage, LastCopy, Repository, Suspects, Verification};
+use crate::repository::{
+    Dependent, KnownDamage, LastCopy, PrunePlan, Repository, Suspects, Verification,
+};
 
 async fn back_up_without(to: &Repository, seeds: Range<u32>, lost: &[u32]) {
     let mut writer = to.begin(OWNER, Verification::None).await.unwrap();
@@ -88,6 +90,42 @@ fn another_copy_of_a_lost_chunk_counts_only_if_it_can_be_read() {
         for (seed, kept) in [(0, &[1][..]), (1, &[1]), (2, &[]), (9, &[])] {
             let (lost, suspects) = ([id(seed)].into(), Some(Suspects::new()));
             check(&repository, &KnownDamage { lost, lost_after: None, suspects }, &[1], kept).await;
+        }
+    });
+}
+
+#[test]
+fn the_upload_of_a_failed_run_stays_and_is_found_while_it_is_the_last_copy() {
+    run(1, async |world| {
+        let repository = open(&world, &[1]).await;
+        write(&repository, 0..6_000, Verification::None).await.unwrap().abort().await;
+        let first = (0..6_000).min_by_key(|seed| id(*seed)).unwrap();
+        for (lost, expected) in [(id(first), Some(content(first))), (id(9_999), None)] {
+            let damage = KnownDamage { lost: [lost].into(), ..KnownDamage::default() };
+            let mut plan = PrunePlan::default();
+            repository.abandon_uploads(&mut plan).await.unwrap();
+            repository.keep_last_uploads(&mut plan, &damage).await.unwrap();
+            repository.execute(&plan).await.unwrap();
+            let mut found = [None];
+            repository.salvage(&[id(first)], &mut found).await.unwrap();
+            assert_eq!(repository.has_uploads().await.unwrap(), expected.is_some());
+            assert_eq!(found, [expected]);
+        }
+    });
+}
+
+#[test]
+fn the_upload_of_a_failed_run_stays_while_the_newest_backup_lacks_its_content() {
+    run(1, async |world| {
+        let (old, new) = (open(&world, &[1]).await, open(&world, &[2, 1]).await);
+        write(&old, 0..6_000, Verification::None).await.unwrap().abort().await;
+        let first = (0..6_000).min_by_key(|seed| id(*seed)).unwrap();
+        for (lost, expected) in [(&[first][..], Some(content(first))), (&[], None)] {
+            back_up_without(&new, first..first + 1, lost).await;
+            new.prune(OWNER, ONE).await.unwrap();
+            let mut found = [None];
+            new.salvage(&[id(first)], &mut found).await.unwrap();
+            assert_eq!(found, [expected]);
         }
     });
 }

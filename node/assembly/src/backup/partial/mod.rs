@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use api::socket::{BackupMatch, SkippedBackup};
 use api_backup::partial::{BackupTables, Search, newest_readable, reason};
-use api_backup::{RepositoryError, Snapshot};
+use api_backup::{Repository, RepositoryError, Snapshot};
 use api_ops::OpError;
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
@@ -35,6 +35,7 @@ pub fn selection_error(error: &BackupError) -> Option<String> {
 /// The chunks of all backups in one location.
 pub struct ChunkSource {
     world: World,
+    repository: Repository,
     /// It also finds the chunks of the other snapshots.
     snapshot: Option<Arc<Snapshot>>,
     legacy: Option<Arc<Folder>>,
@@ -59,7 +60,9 @@ impl ChunkSource {
             };
             let legacy =
                 if source.bucket.is_none() { world.blocking(open_legacy).await? } else { None };
-            let snapshot = match Box::pin(newest_readable(&source.repository(world).await?)).await {
+            let repository = source.repository(world).await?;
+            let snapshot = match Box::pin(newest_readable(&repository)).await {
+                Err(RepositoryError::Empty { .. }) if repository.has_uploads().await? => None,
                 Err(RepositoryError::Empty { .. } | RepositoryError::Damaged { .. })
                     if legacy.is_some() =>
                 {
@@ -67,7 +70,7 @@ impl ChunkSource {
                 }
                 snapshot => Some(Arc::new(snapshot?)),
             };
-            Ok(Self { world: world.clone(), snapshot, legacy })
+            Ok(Self { world: world.clone(), repository, snapshot, legacy })
         })
     }
 
@@ -86,6 +89,7 @@ impl ChunkSource {
                 }
                 None => vec![None; wanted.len()],
             };
+            Box::pin(self.repository.salvage(&wanted, &mut chunks)).await?;
             let Some(folder) = self.legacy.clone() else { return Ok(chunks) };
             let complete = move || {
                 for (chunk, (_, hash)) in chunks.iter_mut().zip(wanted).filter(|it| it.0.is_none())

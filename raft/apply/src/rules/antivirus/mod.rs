@@ -8,6 +8,7 @@ mod feed;
 mod infected;
 pub(crate) mod job;
 pub(crate) mod queue;
+pub(crate) mod restored;
 mod scan;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -15,7 +15,7 @@ use crate::rules::{Abort, Txn};
 const SWEEP_MAX: usize = 256;
 
 fn is_held(tables: &dyn Reader, tenant: TenantId, file: FileId) -> Result<bool, TableError> {
-    if raft_meta::query::restore::are_purges_paused(tables)? {
+    if raft_meta::query::restore::are_purges_paused(tables, tenant)? {
         return Ok(true);
     }
     let Some(mut coverage) = Coverage::of(tables, tenant)? else { return Ok(false) };

@@ -108,7 +108,7 @@ fn is_protected(
     written_at: Timestamp,
 ) -> Result<bool, TableError> {
     let tables = txn.reader();
-    if raft_meta::query::restore::are_purges_paused(tables)? {
+    if raft_meta::query::restore::are_purges_paused(tables, tenant)? {
         return Ok(true);
     }
     let Some(mut coverage) = Coverage::of(tables, tenant)? else { return Ok(false) };

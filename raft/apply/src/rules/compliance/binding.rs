@@ -129,6 +129,29 @@ pub(crate) fn hold_conflict_copy(
     pin(txn, &mut coverage, Subject::File(copy), (&holds, &Rules::new()))
 }
 
+/// Returns the legal holds on the upload in a conflict, apart from those on the conflict's item.
+pub(crate) fn holds_on_upload(
+    txn: &Txn<'_>,
+    tenant: TenantId,
+    row: &table::conflict::Conflict,
+) -> Result<Rules, TableError> {
+    match Coverage::of(txn.reader(), tenant)? {
+        Some(mut coverage) if txn.level()? >= super::guard::HELD_UPLOADS => {
+            coverage.of_upload(txn.reader(), row)
+        }
+        _ => Ok(Rules::new()),
+    }
+}
+
+/// Pins those holds to the file that has received the upload, whose owner may be someone else.
+pub(crate) fn hold_upload(
+    txn: &mut Txn<'_>,
+    (tenant, file): (TenantId, ItemId),
+    holds: &Rules,
+) -> Result<(), TableError> {
+    pin(txn, &mut Coverage::new(tenant), file.into(), (holds, &Rules::new()))
+}
+
 pub(crate) fn item_is_removed(
     txn: &mut Txn<'_>,
     tenant: TenantId,

@@ -4,7 +4,7 @@
 use std::ops::ControlFlow;
 
 use node_base::plant::{self, Bug};
-use node_base::{Duration, FileId, ShareId, TenantId, Timestamp, feature};
+use node_base::{ConflictId, Duration, FileId, ShareId, TenantId, Timestamp, feature};
 use raft_meta::query::clock::confirmed_time;
 use raft_meta::query::compliance::coverage::{self, Coverage};
 use raft_meta::query::restore::are_purges_paused;
@@ -13,7 +13,7 @@ use raft_schema::chain::Chain;
 use raft_schema::field;
 use raft_schema::outcome::Refusal;
 use raft_schema::table::compliance::{ComplianceRefusal, ExpiryCursor, ExpiryCursors, RuleId};
-use raft_schema::table::conflict::{Conflicts, ItemConflicts};
+use raft_schema::table::conflict::{Conflicts, ItemConflicts, ShareConflicts};
 use raft_schema::table::item::{
     Item, ItemId, Items, Parent, TrashByAge, Version, Versions, VersionsByAge,
 };
@@ -31,9 +31,12 @@ const WALK_MAX: usize = 100_000;
 /// How long expiry leaves skipped entries alone while the rules do not change.
 const RECHECK_AFTER: Duration = Duration::from_secs(24 * 3_600);
 
+/// The feature level from which legal holds cover uploads that belong to no held file.
+pub(super) const HELD_UPLOADS: u32 = feature::ROLLBACK_REPORTS;
+
 /// Rejects a permanent deletion while a restored cluster may lack the rule that forbids it.
 pub(crate) fn require_purges_resumed(txn: &Txn<'_>) -> Result<(), Abort> {
-    if are_purges_paused(txn.reader())? {
+    if are_purges_paused(txn.reader(), txn.author()?.0)? {
         return Err(field::rule("id", &Integration::Purges.paused_message()).into());
     }
     Ok(())
@@ -58,7 +61,9 @@ pub(crate) fn require_unprotected(
     let Some(mut coverage) = Coverage::of(txn.reader(), txn.author()?.0)? else { return Ok(()) };
     let (refusal, _) = match chain.items.first() {
         None => search(txn, &mut coverage, chain.share_id, None)?,
-        Some((ItemId::Folder(_), _)) if descendants == Descendants::Skip => return Ok(()),
+        Some((id @ ItemId::Folder(_), _)) if descendants == Descendants::Skip => {
+            (upload_protection(txn, &mut coverage, *id)?, 1)
+        }
         Some((id, item)) => examine(txn, &mut coverage, *id, item)?,
     };
     refusal.map_or(Ok(()), |refusal| Err(refusal.into()))
@@ -77,13 +82,46 @@ fn examine(
     }
 }
 
-/// Returns why a file must not be purged. A folder itself is never protected.
+/// Returns a refusal if a held upload has collided with the item. Without the item, the upload
+/// would lose its folder, and the holds on that.
+fn upload_protection(
+    txn: &Txn<'_>,
+    coverage: &mut Coverage,
+    id: ItemId,
+) -> Result<Option<Refusal>, TableError> {
+    let keys = table::some::<ItemConflicts>(txn.reader(), &(coverage.tenant, id), usize::MAX)?;
+    conflict_protection(txn, coverage, keys.into_iter().map(|key| key.2))
+}
+
+fn conflict_protection(
+    txn: &Txn<'_>,
+    coverage: &mut Coverage,
+    conflicts: impl Iterator<Item = ConflictId>,
+) -> Result<Option<Refusal>, TableError> {
+    if txn.level()? < HELD_UPLOADS {
+        return Ok(None);
+    }
+    for id in conflicts {
+        if let Some(row) = table::get::<Conflicts>(txn.reader(), &(coverage.tenant, id))?
+            && row.content.is_some()
+            && !coverage.of_upload(txn.reader(), &row)?.is_empty()
+        {
+            return Ok(Some(Refusal::Compliance(ComplianceRefusal::LegalHold)));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns why an item must not be purged, apart from its descendants.
 pub(crate) fn file_protection(
     txn: &Txn<'_>,
     coverage: &mut Coverage,
     id: ItemId,
     item: &Item,
 ) -> Result<Option<Refusal>, TableError> {
+    if let Some(refusal) = upload_protection(txn, coverage, id)? {
+        return Ok(Some(refusal));
+    }
     let ItemId::File(file) = id else { return Ok(None) };
     let written_at = match txn.level()? {
         ..feature::RETENTION_FROM_CONTENT => item.modified_at,
@@ -125,6 +163,15 @@ fn search(
 ) -> Result<(Option<Refusal>, usize), TableError> {
     let (tenant, mut open, mut seen) = (coverage.tenant, vec![top], 1);
     while let Some(folder) = open.pop() {
+        let refusal = if let Some(folder) = folder {
+            upload_protection(txn, coverage, ItemId::Folder(folder))?
+        } else {
+            let keys = table::some::<ShareConflicts>(txn.reader(), &(tenant, share), usize::MAX)?;
+            conflict_protection(txn, coverage, keys.into_iter().map(|key| key.2))?
+        };
+        if refusal.is_some() {
+            return Ok((refusal, seen));
+        }
         let mut ids = contents(txn.reader(), tenant, share, folder, WALK_MAX - seen)?;
         if folder.is_none() {
             let retained = table::some::<RetainedByAge>(txn.reader(), &(tenant, share), WALK_MAX)?;

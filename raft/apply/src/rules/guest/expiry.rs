@@ -41,6 +41,10 @@ pub(crate) fn sweep(txn: &mut Txn<'_>, limit: u32) -> Result<u32, Abort> {
             next = Some(key);
             break;
         }
+        if raft_meta::query::restore::is_expiry_paused_in(txn.reader(), key.0)? {
+            worked += 1;
+            continue;
+        }
         let left = limit - worked;
         // One guest that cannot be expired must not stop the others, or the rest of maintenance.
         let (rows, is_done) =

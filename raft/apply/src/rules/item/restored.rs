@@ -130,6 +130,7 @@ fn put_version(
     if size != saved.row.size {
         return Err(Refusal::ChunksMissing { indexes: Vec::new() }.into());
     }
+    crate::rules::antivirus::restored::link_manifest(txn, tenant, &content)?;
     let version = Version { id: txn.new_id(), superseded_at: None, content, ..saved.row.clone() };
     version::put(txn, (tenant, file, saved.number), &version)?;
     Ok(version)

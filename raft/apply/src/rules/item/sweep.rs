@@ -36,7 +36,9 @@ pub(crate) fn sweep(
         // Expiry inside a locked subtree would make its job start over.
         let is_postponed = matches!(kind, Sweep::Trash | Sweep::Versions)
             && raft_meta::query::job::has_locks(txn.reader(), share)?;
-        if !is_postponed {
+        let is_paused = kind != Sweep::Invitations
+            && raft_meta::query::restore::is_expiry_paused_in(txn.reader(), share.0)?;
+        if !is_postponed && !is_paused {
             worked += work(txn, share, limit.saturating_sub(worked))?;
         }
         if worked >= limit {

@@ -382,6 +382,12 @@ pub(crate) fn record(
     )
 }
 
+/// Names an item's folder or share. A restore from a backup learns from it where a purged item was.
+fn parent_detail(txn: &Txn<'_>, item: &Item) -> Result<Option<(&'static str, String)>, TableError> {
+    let parent = item.parent.map_or_else(|| item.share.to_string(), |folder| folder.to_string());
+    Ok((txn.level()? >= node_base::feature::ROLLBACK_REPORTS).then_some(("parent_id", parent)))
+}
+
 /// Like [`record`] for a folder that was just created, without reading it and its ancestors again.
 pub(super) fn record_new_folder(
     txn: &mut Txn<'_>,
@@ -395,7 +401,8 @@ pub(super) fn record_new_folder(
     let name = item.name.as_str().to_owned();
     let details = [("name", name), ("path", path), ("share_id", item.share.to_string())];
     let payload = Vec::from_iter(crate::rules::link::audit_detail(txn));
-    let payload = audit::with_details(txn, payload, details)?;
+    let mut payload = audit::with_details(txn, payload, details)?;
+    payload.extend(parent_detail(txn, item)?);
     let draft = Draft::info(Category::FileModification, "folder.created", id_string(id), payload);
     audit::record(txn, tenant, draft)
 }
@@ -413,6 +420,9 @@ pub(crate) fn record_change(
             let path = audit::path(txn.reader(), tenant, &old)?;
             payload = audit::with_details(txn, payload, [("old_path", path)])?;
             payload = audit::with_changes(txn, payload, Some(&old), Some(&new))?;
+        }
+        if (old.share, old.parent) != (new.share, new.parent) {
+            payload.extend(parent_detail(txn, &new)?);
         }
         if let (Body::File(old), Body::File(new)) = (&old.body, &new.body) {
             payload = audit::with_details(txn, payload, [("size", new.size.to_string())])?;

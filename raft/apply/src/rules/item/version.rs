@@ -276,7 +276,7 @@ pub(super) fn prune_excess(
     };
     let token_edit = track_token_edit(txn, (tenant, id), item.share)?;
     // The user must be able to undo any number of an AI assistant's changes.
-    if txn.is_tool_call || raft_meta::query::restore::is_expiry_paused(txn.reader())? {
+    if txn.is_tool_call || raft_meta::query::restore::is_expiry_paused_in(txn.reader(), tenant)? {
         return Ok(());
     }
     let limit = limit as usize;

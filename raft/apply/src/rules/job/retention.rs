@@ -42,7 +42,10 @@ pub(crate) fn start(txn: &mut Txn<'_>, tenant: TenantId) -> Result<JobId, TableE
 /// Starts the jobs that are due, and stops scheduling them for tenants that need none.
 pub(crate) fn start_due(txn: &mut Txn<'_>) -> Result<(), TableError> {
     for ((tenant,), run) in table::all::<RetentionRuns>(txn.reader(), &())? {
-        if run.next_at > txn.now || table::has::<ActiveJobs>(txn.reader(), &(run.job,))? {
+        if run.next_at > txn.now
+            || table::has::<ActiveJobs>(txn.reader(), &(run.job,))?
+            || query::restore::is_expiry_paused_in(txn.reader(), tenant)?
+        {
             continue;
         }
         let policies = table::all::<RetentionPolicies>(txn.reader(), &(tenant,))?;
@@ -64,7 +67,7 @@ pub(super) fn advance(txn: &mut Txn<'_>, id: JobId, job: &mut Job, rows: u32) ->
     let (Some(tenant), Some(run)) = (job.tenant, run) else {
         return Ok(finish(txn, id, job, JobState::Succeeded)?);
     };
-    if query::restore::is_expiry_paused(txn.reader())? {
+    if query::restore::is_expiry_paused_in(txn.reader(), tenant)? {
         // Due again as soon as the pause ends.
         let run = RetentionRun { next_at: txn.now, ..run };
         table::put::<RetentionRuns>(txn.tables, &(tenant,), &run)?;

@@ -215,6 +215,11 @@ fn apply_action(
                 super::comment::restore(txn, (tenant, file), comments)?;
             }
         }
+        Action::Infection { number, verdict } => {
+            if let Some(file) = state.file {
+                super::antivirus::restored::adopt_infection(txn, (tenant, file, *number), verdict)?;
+            }
+        }
         Action::Attributes { depth, attributes } => {
             // There is neither a file nor a folder if the item could not be restored.
             let folder = state.folders.get(*depth as usize).copied().flatten();

@@ -1,13 +1,14 @@
 //! Restores from a copy of the metadata, one action per batch.
 
 mod history;
+mod later;
 mod owner_limits;
 
 use node_base::{Duration, GroupId, Permission, PermissionSet, Role, UserId};
 use raft_meta::access::Viewer;
 use raft_meta::query::partial_restore::browse::{self, Location};
 use raft_meta::query::partial_restore::find::{Pattern, describe, scan};
-use raft_meta::query::partial_restore::{self as restores, plan, purged};
+use raft_meta::query::partial_restore::{self as restores, moved, plan, purged};
 use raft_schema::chain::Chain;
 use raft_schema::command::partial_restore::{Action, ApplyRestrictedBatch, Batch, StartRestore};
 use raft_schema::command::permission::{
@@ -142,9 +143,9 @@ impl Scene {
         let item = cursor.filter(|_| matches!(action, Action::Item(_)));
         let origins: Vec<_> =
             item.iter().map(|it| plan::origin(backup, &selection, it.item).unwrap()).collect();
-        let attributes =
-            item.and_then(|it| plan::attributes(backup, &selection, it, &action).unwrap());
-        let actions = std::iter::once(action).chain(attributes).collect();
+        let companions =
+            cursor.map(|it| plan::companions(backup, &selection, it, &action).unwrap());
+        let actions = std::iter::once(action).chain(companions.unwrap_or_default()).collect();
         let mut batch = Batch { number, actions, next, ..Batch::default() };
         if let Some(access) = &mut self.access {
             let live = &self.tree.fixture.tables;
@@ -152,6 +153,9 @@ impl Scene {
             access.record(purged::events(live, tenant, access.position).unwrap());
             let ended = access.ended_above(backup, &selection, &origins, &gone).unwrap();
             access.restrict(&selection, (&mut batch, origins.as_slice()), &gone, &ended);
+            let routes =
+                moved::routes(backup, access, &selection, (origins.as_slice(), &gone)).unwrap();
+            moved::restrict(live, tenant, (&mut batch, origins.as_slice()), &routes).unwrap();
         }
         let missing = restores::missing(self.live(), tenant, plan::principals(&batch)).unwrap();
         let mut batch = Box::new(plan::replace_missing(backup, tenant, batch, &missing).unwrap());

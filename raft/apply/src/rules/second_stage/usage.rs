@@ -180,7 +180,7 @@ fn may_destroy(
     if administers_share(tables, &Viewer::of_user(tables, txn.now, tenant, user)?, &root)? {
         return Ok(false);
     }
-    if query::restore::are_purges_paused(tables)? {
+    if query::restore::are_purges_paused(tables, tenant)? {
         return Ok(false);
     }
     let Some(mut coverage) = Coverage::of(tables, tenant)? else { return Ok(true) };

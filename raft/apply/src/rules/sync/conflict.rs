@@ -254,7 +254,13 @@ fn decide(
 ) -> Result<Option<ItemView>, Abort> {
     let strategy = pick_winner(txn, row, strategy, chain)?;
     if row.content.is_some() {
-        return decide_content(txn, row, strategy, chain, place);
+        let (tenant, _) = txn.author()?;
+        let holds = binding::holds_on_upload(txn, tenant, row)?;
+        let view = decide_content(txn, row, strategy, chain, place)?;
+        if let Some(view) = &view {
+            binding::hold_upload(txn, (tenant, view.id), &holds)?;
+        }
+        return Ok(view);
     }
     let client_wins = strategy != ConflictStrategy::ServerWins;
     match (row.kind, row.name.clone()) {

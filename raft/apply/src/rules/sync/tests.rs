@@ -1,5 +1,7 @@
 //! Tests of sync batches that conflict with earlier changes.
 
+mod held;
+
 use node_base::{DeviceId, FileId, Role, Sha256, Timestamp, UploadId, UserId, VersionId};
 use raft_meta::query::sync::ConflictFilter;
 use raft_schema::command::{

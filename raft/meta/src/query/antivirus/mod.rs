@@ -18,8 +18,8 @@ pub use infected::{
     listed, summary,
 };
 pub use queue::{
-    PreparedScan, Unclaimed, has_backlog, has_claimable, newly_queued, prepare, queued,
-    subject_version,
+    PreparedScan, Unclaimed, compute_key, has_backlog, has_claimable, newly_queued, prepare,
+    queued, subject_version,
 };
 pub use state::{
     ScanState, VersionScan, current_states, state, state_for_reader, verdict, version_states,

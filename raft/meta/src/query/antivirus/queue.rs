@@ -159,7 +159,8 @@ pub fn prepare(
     Ok(Some(PreparedScan { key, is_known }))
 }
 
-fn compute_key(
+/// Returns the key of content, for which it reads a whole manifest. Empty content has none.
+pub fn compute_key(
     tables: &dyn Reader,
     tenant: TenantId,
     content: &Content,

@@ -10,6 +10,7 @@ use raft_schema::table::compliance::{
     Binding, Bindings, ComplianceRefusal, HoldItem, HoldItems, RetentionPolicies, RetentionTerms,
     RetentionTrigger, RetiredRules, RuleId, RuleRevisions, Subject,
 };
+use raft_schema::table::conflict::{Conflict, ConflictKind};
 use raft_schema::table::item::{Item, ItemId, ItemState, Items, Parent};
 use raft_schema::table::offboarding::FormerOwners;
 use raft_schema::table::people::{Principal, UserGroups};
@@ -211,10 +212,36 @@ impl Coverage {
                 Some(Rule::Policy(_)) => true,
                 // A hold that is bound to the file itself matched an earlier name.
                 Some(Rule::Hold(scope)) => {
-                    pinned.contains_key(&rule) || selects(tables, scope, item)?
+                    pinned.contains_key(&rule) || selects(tables, scope, item.name.as_str())?
                 }
             };
             rules.extend(applies.then_some((rule, binding)));
+        }
+        Ok(rules)
+    }
+
+    /// Returns the legal holds on an upload that is no version of a file: its name was taken, or
+    /// its file is gone. They are those of a file that its author has created in its place.
+    pub fn of_upload(&mut self, tables: &dyn Reader, row: &Conflict) -> Result<Rules, TableError> {
+        let item = table::get::<Items>(tables, &(self.tenant, row.item))?;
+        let is_edit = matches!(row.item, ItemId::File(_)) && row.kind != ConflictKind::Name;
+        if is_edit && item.as_ref().is_some_and(|item| item.state != ItemState::Purging) {
+            return Ok(Rules::new());
+        }
+        let parent = item.and_then(|item| item.parent);
+        let mut candidates = self.location(tables, row.share, parent)?.rules.clone();
+        merge(&mut candidates, &*self.of_owner(tables, Principal::User(row.user))?);
+        if let Some(version) = &row.content {
+            merge(&mut candidates, &*self.of_owner(tables, Principal::User(version.created_by))?);
+        }
+        let name = row.name.as_ref().unwrap_or(&row.item_name);
+        let mut rules = Rules::new();
+        for (rule, binding) in candidates {
+            if let Some(Rule::Hold(scope)) = self.rule(tables, rule)?.as_deref()
+                && selects(tables, scope, name.as_str())?
+            {
+                rules.insert(rule, binding);
+            }
         }
         Ok(rules)
     }
@@ -242,7 +269,7 @@ impl Coverage {
     }
 }
 
-fn selects(tables: &dyn Reader, scope: &HoldItem, item: &Item) -> Result<bool, TableError> {
+fn selects(tables: &dyn Reader, scope: &HoldItem, name: &str) -> Result<bool, TableError> {
     let patterns = (scope.include.as_deref(), scope.exclude.as_deref());
-    Ok(pattern::selects(patterns, item.name.as_str(), table::level::active(tables)?))
+    Ok(pattern::selects(patterns, name, table::level::active(tables)?))
 }

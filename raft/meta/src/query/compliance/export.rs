@@ -14,7 +14,7 @@ use raft_schema::table::second_stage::RetainedItems;
 use raft_schema::table::{self, Rows, range};
 use raft_schema::tables::{Reader, TableError};
 
-use super::coverage::Coverage;
+use super::coverage::{Coverage, Rules};
 use super::{administered_tenant, files_after, path, subject_name};
 use crate::access::Viewer;
 use crate::query::Denied;
@@ -121,10 +121,10 @@ pub fn held_files(
     };
     let (mut coverage, mut files) = (Coverage::new(tenant), Vec::new());
     let page = files_after(tables, tenant, after, PAGE_FILES)?;
-    for (id, item) in page.files {
+    let (uploads, next) = held_uploads(tables, &mut coverage, (hold, until), (after, page.next))?;
+    for (id, item) in page.files.into_iter().filter(|(id, _)| next.is_none_or(|end| *id <= end)) {
         let rules = coverage.of_file(tables, id, &item)?;
-        let is_held = rules.keys().any(|rule| matches!(rule, RuleId::Hold(of, _) if *of == hold));
-        if !is_held || item.created_at > until {
+        if !has_hold(&rules, hold) || item.created_at > until {
             continue;
         }
         let Some(chain) = locate(tables, tenant, id, &item)? else { continue };
@@ -162,7 +162,73 @@ pub fn held_files(
             has_attributes,
         });
     }
-    Ok(HeldFiles { files, next: page.next })
+    files.extend(uploads);
+    files.sort_by_key(|file| file.id);
+    Ok(HeldFiles { files, next })
+}
+
+fn has_hold(rules: &Rules, hold: LegalHoldId) -> bool {
+    rules.keys().any(|rule| matches!(rule, RuleId::Hold(of, _) if *of == hold))
+}
+
+/// Returns the held uploads that are in conflicts and belong to no held file, and the end of the
+/// page. Each appears as a file with the bits of its conflict's id, so one cursor serves both.
+fn held_uploads(
+    tables: &dyn Reader,
+    coverage: &mut Coverage,
+    (hold, until): (LegalHoldId, Timestamp),
+    (after, mut end): (Option<FileId>, Option<FileId>),
+) -> Result<(Vec<HeldFile>, Option<FileId>), Denied> {
+    let tenant = coverage.tenant;
+    let as_file = |id: ConflictId| FileId::from_bytes(id.to_bytes());
+    let start = after.map(|id| (tenant, ConflictId::from_bytes(id.to_bytes())));
+    let rows = range::read::<Conflicts>(tables, &(tenant,), start.as_ref(), false, PAGE_FILES)?;
+    let last = rows.get(PAGE_FILES - 1).map(|(key, _)| as_file(key.1));
+    end = end.into_iter().chain(last).min();
+    let mut found = Vec::new();
+    for ((_, conflict), row) in rows {
+        let id = as_file(conflict);
+        if Some(id) == after
+            || end.is_some_and(|end| id > end)
+            || !has_hold(&coverage.of_upload(tables, &row)?, hold)
+        {
+            continue;
+        }
+        let item = table::get::<Items>(tables, &(tenant, row.item))?;
+        if let (ItemId::File(file), Some(item)) = (row.item, &item)
+            && has_hold(&coverage.of_file(tables, file, item)?, hold)
+            && locate(tables, tenant, file, item)?.is_some()
+        {
+            continue;
+        }
+        require_unchanged(&row, until)?;
+        let Some(version) = row.content.filter(|it| it.created_at <= until) else { continue };
+        let folder = match Chain::of(tables, tenant, row.item)? {
+            Some(chain) => Some(chain.parent()),
+            None => Chain::root(tables, tenant, row.share)?,
+        };
+        let Some(folder) = folder else { continue };
+        let name = row.name.unwrap_or(row.item_name).as_str().to_owned();
+        let author = subject_name(tables, tenant, Subject::User(version.created_by))?;
+        let author = author.unwrap_or_default();
+        found.push(HeldFile {
+            id,
+            path: format!("{}/{name}", path(&folder).trim_end_matches('/')),
+            is_trashed: folder.is_trashed(),
+            share_name: folder.share.name,
+            name,
+            owner: author.clone(),
+            versions: vec![HeldVersion {
+                number: 0,
+                conflict: Some(conflict),
+                author,
+                row: version,
+            }],
+            is_commented: false,
+            has_attributes: table::has::<ConflictAttributes>(tables, &(tenant, conflict))?,
+        });
+    }
+    Ok((found, end))
 }
 
 /// Returns a file with the folders above it. Unlike [`Chain::of`], it also finds a file in the
@@ -233,7 +299,9 @@ pub fn held_attributes(
     if start > 0 || !found.is_empty() || !current.is_empty() {
         found.push(HeldAttributes { attributes: current, conflict: None, replaced: None });
     }
-    for ((_, _, id), ()) in table::all::<ItemConflicts>(tables, &key)? {
+    let conflicts = table::some::<ItemConflicts>(tables, &key, usize::MAX)?.into_iter();
+    // An upload without a file is exported under the id of its conflict.
+    for id in conflicts.map(|key| key.2).chain([ConflictId::from_bytes(file.to_bytes())]) {
         if let Some(patch) = table::get::<ConflictAttributes>(tables, &(tenant, id))?
             && let Some(conflict) = table::get::<Conflicts>(tables, &(tenant, id))?
             && conflict.created_at <= until

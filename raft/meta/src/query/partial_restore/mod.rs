@@ -5,6 +5,8 @@
 pub mod browse;
 pub mod find;
 pub mod links;
+pub mod moved;
+pub mod narrow;
 pub mod plan;
 pub mod purged;
 

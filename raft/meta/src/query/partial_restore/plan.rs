@@ -14,6 +14,7 @@ use raft_schema::command::partial_restore::{
 };
 use raft_schema::table;
 use raft_schema::table::acl::{Acls, Effect, Entry, Target, Trustee};
+use raft_schema::table::antivirus::{ScanStatus, Scanners};
 use raft_schema::table::attribute::ItemAttributes;
 use raft_schema::table::cluster::Clusters;
 use raft_schema::table::dav::ItemProperties;
@@ -28,8 +29,8 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::{Destination, links, path_of, principal_of};
 use crate::access::{copy, is_live};
-use crate::query::children;
 use crate::query::comment::records;
+use crate::query::{antivirus, children};
 
 const MISSING_ROW: TableError = TableError::Invariant("a row is missing from the backup");
 /// The links that may continue to show one restored item. Further ones are kept out.
@@ -155,16 +156,34 @@ pub fn at(
     Ok((action, item.map(|item| Cursor { item, version: older, page: 0, ..cursor })))
 }
 
-/// Returns the action that follows `action` at a cursor if that creates an item with attributes.
-pub fn attributes(
+/// Returns the actions that must be committed together with `action` at a cursor: an item's
+/// attributes, and the verdict of an infected version.
+pub fn companions(
     backup: &dyn Reader,
     selection: &Selection,
     cursor: Cursor,
     action: &Action,
-) -> Result<Option<Action>, TableError> {
-    let Action::Item(item) = action else { return Ok(None) };
-    let row = table::get::<ItemAttributes>(backup, &(selection.tenant, cursor.item))?;
-    Ok(row.map(|attributes| Action::Attributes { depth: item.depth, attributes }))
+) -> Result<Vec<Action>, TableError> {
+    let (tenant, mut found) = (selection.tenant, Vec::new());
+    let number = match action {
+        Action::Item(item) => {
+            let row = table::get::<ItemAttributes>(backup, &(tenant, cursor.item))?;
+            found
+                .extend(row.map(|attributes| Action::Attributes { depth: item.depth, attributes }));
+            item.version.as_ref().map(|version| version.number)
+        }
+        Action::Version { version, .. } => Some(version.number),
+        _ => None,
+    };
+    if let (ItemId::File(file), Some(number)) = (cursor.item, number)
+        && table::has::<Scanners>(backup, &())?
+        && let Some(row) = table::get::<Versions>(backup, &(tenant, file, number))?
+        && let Some((_, verdict)) = antivirus::verdict(backup, tenant, &row.content)?
+        && matches!(verdict.status, ScanStatus::Infected(_))
+    {
+        found.push(Action::Infection { number, verdict });
+    }
+    Ok(found)
 }
 
 /// Returns the origin of an item of the selection.
@@ -256,7 +275,7 @@ fn saved_item(
     Ok(SavedItem { path: path_of(chain), depth, row, entries, inherited, properties, version })
 }
 
-fn permissions_of(
+pub(super) fn permissions_of(
     backup: &dyn Reader,
     (tenant, then): (TenantId, Timestamp),
     chain: &Chain,

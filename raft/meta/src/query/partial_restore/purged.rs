@@ -56,6 +56,8 @@ pub struct AccessHistory {
     pub position: u64,
     by_resource: BTreeMap<String, AccessChanges>,
     purged_folders: BTreeSet<String>,
+    /// The folder or share in which an item was last, or `None` if its move does not name one.
+    parents: BTreeMap<String, Option<Target>>,
 }
 
 /// The last recorded state of what has changed on one item or share.
@@ -70,12 +72,21 @@ struct AccessChanges {
     owner: Option<Principal>,
     stops_inheriting: bool,
     is_private: bool,
+    /// A connector or a save has replaced the entries, which the log does not list.
+    has_unknown_entries: bool,
+    /// The entries were replaced, perhaps by none.
+    drops_saved_grants: bool,
 }
 
 impl AccessHistory {
     /// `position` is the number of the last event in the backup.
     pub fn new(position: u64) -> Self {
-        Self { position, by_resource: BTreeMap::new(), purged_folders: BTreeSet::new() }
+        Self {
+            position,
+            by_resource: BTreeMap::new(),
+            purged_folders: BTreeSet::new(),
+            parents: BTreeMap::new(),
+        }
     }
 
     /// Records a page from [`events`], and returns whether another may follow.
@@ -84,12 +95,27 @@ impl AccessHistory {
         for ((_, number), mut event) in page {
             self.position = number;
             let Some(resource) = event.resource.take() else { continue };
+            if let Some(parent) = new_parent(&event) {
+                self.parents.insert(resource.clone(), parent.ok());
+            }
             let mut changes = self.by_resource.remove(&resource).unwrap_or_default();
             if changes.record(&event).is_some() || changes != AccessChanges::default() {
                 self.by_resource.insert(resource, changes);
             }
         }
         is_full
+    }
+
+    /// Returns where an item was last, given its place in the backup. `None` is an unknown place.
+    pub(super) fn last_parent(&self, item: ItemId, saved: Option<Target>) -> Option<Target> {
+        self.parents.get(&id_text(Target::Item(item))).copied().unwrap_or(saved)
+    }
+
+    /// Whether the log has a change of an item's ACL.
+    pub(super) fn has_acl_changes(&self, item: ItemId) -> bool {
+        self.by_resource.get(&id_text(Target::Item(item))).is_some_and(|it| {
+            it.stops_inheriting || it.has_unknown_entries || !it.entries.is_empty()
+        })
     }
 
     /// Returns whose access has ended above those of the originals that are in `purged`.
@@ -165,6 +191,21 @@ fn field<'a>(event: &'a Event, name: &str) -> Option<&'a str> {
     event.payload.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
 }
 
+/// Returns the folder or share that an event puts its item in, or an error if it does not say.
+fn new_parent(event: &Event) -> Option<Result<Target, ()>> {
+    let is_move = ["file.moved", "folder.moved"].contains(&event.action.as_str());
+    if !is_move && event.action != "folder.created" {
+        return None;
+    }
+    if let Some(id) = field(event, "parent_id") {
+        let folder = id.parse().map(|folder| Target::Item(ItemId::Folder(folder)));
+        return Some(folder.or_else(|_| id.parse().map(Target::Share)).map_err(drop));
+    }
+    let folder = |key| field(event, key).and_then(|path| Some(path.rsplit_once('/')?.0));
+    let has_left = field(event, "from_share").is_some() || folder("path") != folder("old_path");
+    (is_move && has_left).then_some(Err(()))
+}
+
 fn principal(text: &str) -> Option<Principal> {
     text.parse().map(Principal::User).or_else(|_| text.parse().map(Principal::Group)).ok()
 }
@@ -231,6 +272,10 @@ impl AccessChanges {
             }
             "permission.inheritance_set" | "permission.imported" | "permission.carried_over" => {
                 self.stops_inheriting = field(event, "inherit_from_parent")? == "false";
+                if event.action != "permission.inheritance_set" {
+                    self.has_unknown_entries = field(event, "entries") != Some("0");
+                    self.drops_saved_grants = true;
+                }
                 let exempt = field(event, "owners_except").and_then(|user| user.parse().ok());
                 if exempt.is_some() || !self.stops_inheriting {
                     self.entries.retain(|entry| !entry.is_owner_limit());
@@ -275,8 +320,14 @@ impl AccessChanges {
     fn restrict_item(&self, saved: &mut SavedItem) -> bool {
         let before = saved.clone();
         self.restrict_entries(&mut saved.entries);
+        if self.drops_saved_grants {
+            saved.entries.retain(|entry| entry.effect == Effect::Deny);
+        }
+        if let Some(Principal::User(owner)) = self.owner {
+            saved.row.owner = owner;
+        }
         // The log does not list the entries that were copied, so none is assumed.
-        if self.stops_inheriting {
+        if self.stops_inheriting || self.has_unknown_entries {
             saved.row.inherits = false;
             saved.inherited = None;
         }
