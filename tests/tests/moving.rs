@@ -375,7 +375,8 @@ fn a_bad_archive_is_refused_and_a_backup_restores_a_deleted_tenant() {
     cluster.assert_fails(restore, "must be a tenant in the snapshot");
     let suspended = "The tenant is suspended. Activate it to let its users sign in.";
     let notes = cluster.run(&format!("{restore} blue"))["notes"].take();
-    assert!(notes[0] == suspended && notes[1].to_string().contains("Access that was"), "{notes}");
+    assert!(text(&notes[0]).contains("resume links expiry purges"), "{notes}");
+    assert!(notes[1] == suspended && notes[2].to_string().contains("Access that was"), "{notes}");
     cluster.run("tenant activate blue");
     // The content must not depend on a cached key of the deleted tenant.
     let cluster = cluster.restart();
