@@ -169,9 +169,8 @@ fn is_sidecar(name: &str) -> bool {
 /// does not read the others again.
 fn text_version(format: Format, name: &str) -> u32 {
     match format {
-        // These have spreadsheet cells, or may contain files that do.
-        Format::Office | Format::Email | Format::Archive => 5,
-        Format::Html => 4,
+        // These have tables and raised digits, or may contain files that do.
+        Format::Office | Format::Html | Format::Email | Format::Archive => 5,
         _ if is_sidecar(name) => 3,
         _ => 2,
     }

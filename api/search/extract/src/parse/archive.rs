@@ -17,6 +17,7 @@ const ENTRIES_MAX: usize = 50_000;
 const RATIO_MAX: u64 = 500;
 const RATIO_FROM_BYTES: u64 = 16 << 20;
 
+#[derive(Clone)]
 pub(crate) struct Archive<'a> {
     zip: ZipArchive<Cursor<&'a [u8]>>,
     /// The bytes that may still be decompressed. Reading an entry twice counts twice.

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use office_oxide::{xls, xlsx};
 use quick_xml::events::BytesStart;
 
+use super::archive::Archive;
 use super::office_records::{XlsFormats, xls_formats};
+use super::rich_strings::RichStrings;
 use super::runs::{RunStyle, Runs};
 use super::xml;
 use crate::document::{DocumentBuilder, TEXT_BYTES_MAX};
@@ -32,12 +34,14 @@ pub(crate) struct CellReader {
     general: CellFormat,
     /// The format of each cell style.
     style_formats: Vec<u32>,
+    strings: RichStrings,
 }
 
 impl CellReader {
     fn new<'a>(
         is_1904: bool,
         style_formats: Vec<u32>,
+        strings: RichStrings,
         code: impl Fn(u32) -> Option<&'a String>,
     ) -> Self {
         let used: BTreeSet<u32> = style_formats.iter().copied().collect();
@@ -47,21 +51,25 @@ impl CellReader {
             parsed: used.into_iter().take(FORMATS_MAX).map(parse).collect(),
             general: CellFormat::default(),
             style_formats,
+            strings,
         }
     }
 
-    pub(crate) fn of_xlsx(workbook: &xlsx::XlsxDocument) -> Self {
+    pub(crate) fn of_xlsx(workbook: &xlsx::XlsxDocument, archive: &mut Archive<'_>) -> Self {
         let styles = workbook.styles.as_ref();
         let formats = styles.iter().flat_map(|it| &it.cell_formats).map(|it| it.number_format_id);
-        Self::new(workbook.workbook.date1904, formats.collect(), |id| {
-            styles?.number_formats.get(&id)
-        })
+        Self::new(
+            workbook.workbook.date1904,
+            formats.collect(),
+            RichStrings::of_xlsb(archive),
+            |id| styles?.number_formats.get(&id),
+        )
     }
 
     /// Takes the stream that holds the records of an xls workbook.
     pub(crate) fn of_xls(stream: &[u8]) -> Self {
         let XlsFormats { is_1904, style_formats, codes } = xls_formats(stream);
-        Self::new(is_1904, style_formats, |id| codes.get(&id))
+        Self::new(is_1904, style_formats, RichStrings::of_xls(stream), |id| codes.get(&id))
     }
 
     fn format(&self, style: usize) -> &CellFormat {
@@ -101,7 +109,12 @@ impl CellReader {
                 }
                 xlsx::CellValue::String(_) | xlsx::CellValue::SharedString(_) => {
                     let text = text_with_marks(workbook, cell);
-                    self.text(style, text.unwrap_or_else(|| workbook.format_cell_value(cell)))
+                    let text = text.unwrap_or_else(|| workbook.format_cell_value(cell));
+                    let index = match cell.value {
+                        xlsx::CellValue::SharedString(index) => Some(index as usize),
+                        _ => None,
+                    };
+                    self.text(style, self.strings.with_marks(index, text))
                 }
                 _ => (workbook.format_cell_value(cell), Vec::new()),
             };
@@ -117,7 +130,10 @@ impl CellReader {
                 let style = usize::from(style.copied().unwrap_or(0));
                 let (text, spellings) = match value {
                     xls::CellValue::Number(value) => self.number(style, *value),
-                    xls::CellValue::String(text) => self.text(style, text.clone()),
+                    xls::CellValue::String(text) => {
+                        let index = self.strings.index_at(&sheet.name, (row, column));
+                        self.text(style, self.strings.with_marks(index, text.clone()))
+                    }
                     other => (other.as_text(), Vec::new()),
                 };
                 ShownCell { row, column, text, spellings }

@@ -2,6 +2,7 @@
 
 use html5gum::{DefaultEmitter, Token, Tokenizer};
 
+use super::css::Positions;
 use super::hidden::html::{HiddenElements, Table};
 use super::runs::{RunStyle, Runs};
 use crate::document::{Coverage, DocumentBuilder, RowCell};
@@ -16,6 +17,10 @@ const INLINE: &str = "a abbr b bdi bdo big cite code data del dfn em font i ins 
     samp small span strike strong sub sup time tt u var wbr ruby rb rp rt";
 /// A longer heading lacks its end tag, and the rest is ordinary text.
 const HEADING_BYTES_MAX: usize = 1_000;
+
+fn is_inline(name: &str) -> bool {
+    INLINE.split(' ').any(|inline| inline == name)
+}
 
 pub(crate) fn to_text(html: &str) -> String {
     let mut out = DocumentBuilder::default();
@@ -42,6 +47,7 @@ pub(crate) fn read(html: &str, out: &mut DocumentBuilder) {
         is_reading: false,
         readings: String::new(),
         style: RunStyle::Plain,
+        positions: Positions::default(),
         runs: Runs::default(),
         tables: Vec::new(),
         row: None,
@@ -56,7 +62,11 @@ pub(crate) fn read(html: &str, out: &mut DocumentBuilder) {
                     found.map(|(_, value)| String::from_utf8_lossy(&value.value))
                 };
                 let attribute = |name: &str| get(name.as_bytes()).map(String::from);
-                reader.track_table(&name, &|name: &str| attribute(name).unwrap_or_default());
+                let text_of = |name: &str| attribute(name).unwrap_or_default();
+                reader.track_table(&name, &text_of);
+                if is_inline(&name) && !tag.self_closing {
+                    reader.positions.start(&name, &text_of("style"), &text_of("class"));
+                }
                 if hidden.as_mut().is_some_and(|it| it.start(&name, tag.self_closing, &attribute)) {
                     continue;
                 }
@@ -101,6 +111,7 @@ struct HtmlReader<'a> {
     /// Reading aids follow the text, so that they split no word.
     readings: String,
     style: RunStyle,
+    positions: Positions,
     runs: Runs,
     tables: Vec<Table>,
     /// The cells of the open row, unless it contains another table.
@@ -160,6 +171,7 @@ impl HtmlReader<'_> {
             "tr" | "table" => self.end_row(),
             _ => {}
         }
+        self.positions.end(name);
         self.tables.pop_if(|_| name == "table");
         self.hidden = self.hidden.filter(|hidden| *hidden != name);
         self.boundary(name);
@@ -174,7 +186,7 @@ impl HtmlReader<'_> {
             self.end_heading();
         }
         match name {
-            _ if INLINE.split(' ').any(|inline| inline == name) => return,
+            _ if is_inline(name) => return,
             _ if self.heading.is_some() => self.text(" "),
             "p" | "table" | "ul" | "ol" | "pre" | "title" => self.out.end_paragraph(),
             "td" | "th" => self.out.separate("\t"),
@@ -182,10 +194,14 @@ impl HtmlReader<'_> {
             _ => self.out.separate(" "),
         }
         self.runs = Runs::default();
+        self.positions.end_block();
     }
 
     fn text(&mut self, text: &str) {
-        let separator = self.runs.separator(self.style, text);
+        if self.hidden == Some("style") {
+            self.positions.push_style_sheet(text);
+        }
+        let separator = self.runs.separator(self.positions.current().unwrap_or(self.style), text);
         self.append(separator);
         self.append(text);
     }

@@ -2,7 +2,7 @@
 //!
 //! A library reads the body. The text that it leaves out follows each sheet, slide or document.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Cursor;
 
 use office_oxide::doc::DocError;
@@ -15,6 +15,7 @@ use office_oxide::{DocumentFormat, DocumentIR, OfficeError};
 
 use super::archive::Archive;
 use super::cells::{CELL_BREAKS, CellReader, Spellings};
+use super::equation::with_operators;
 use super::hidden::elements::shown_slide;
 use super::hidden::shapes::may_hide_text;
 use super::office_parts::{Part, PartReader, listed, related};
@@ -59,6 +60,13 @@ pub(super) fn read_package(
             edits.push((slide.name.clone(), shown.ok()));
         }
     }
+    let texts = match (format, main) {
+        (DocumentFormat::Docx, Some(main)) => word_texts(archive, main),
+        (DocumentFormat::Pptx, _) => units.iter().map(|(_, slide)| slide.name.clone()).collect(),
+        _ => Vec::new(),
+    };
+    // A clone has its own budget, so this extra read cannot make a large document fail.
+    edit_equations(&mut archive.clone(), texts, &mut edits);
     let document = open(format, archive.edited(edits)?, out.coverage)?;
     if out.is_preview() {
         read_shown(&document, out);
@@ -102,6 +110,31 @@ fn word_edits(
         }
     }
     Ok(edits)
+}
+
+/// Returns the names of the parts that hold a Word document's text.
+fn word_texts(archive: &mut Archive<'_>, main: &Part) -> Vec<String> {
+    let kinds = ["header", "footer", "footnotes", "endnotes", "comments"];
+    let parts = related(archive, &main.name).unwrap_or_default().into_iter();
+    let names = parts.filter(|part| kinds.contains(&&*part.kind)).map(|part| part.name);
+    names.chain([main.name.clone()]).collect()
+}
+
+/// Adds the operators of equations to these parts, after any other edit of them.
+fn edit_equations(
+    archive: &mut Archive<'_>,
+    names: Vec<String>,
+    edits: &mut Vec<(String, Option<String>)>,
+) {
+    let mut edited: BTreeMap<_, _> = std::mem::take(edits).into_iter().collect();
+    for name in BTreeSet::from_iter(names) {
+        let text = match edited.get(&name) {
+            Some(text) => text.as_deref().and_then(with_operators),
+            None => archive.required_text(&name).ok().and_then(|text| with_operators(&text)),
+        };
+        edited.extend(text.map(|text| (name, Some(text))));
+    }
+    edits.extend(edited);
 }
 
 fn read_visio(
@@ -215,7 +248,7 @@ fn read_sheets(
     if !workbook.unreadable_sheets.is_empty() || !workbook.unreadable_parts.is_empty() {
         out.skip(incomplete());
     }
-    let reader = CellReader::of_xlsx(workbook);
+    let reader = CellReader::of_xlsx(workbook, parts.archive);
     for sheet in &workbook.worksheets {
         if out.is_full() {
             return;

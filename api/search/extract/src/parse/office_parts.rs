@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use quick_xml::events::BytesStart;
 
 use super::archive::{Archive, resolve};
+use super::equation::with_operators;
 use super::nested::read_file;
 use super::office_records;
 use super::runs::{RunStyle, Runs};
@@ -78,7 +79,7 @@ pub(super) fn listed(
 
 /// Reads each part of a package at most once.
 pub(super) struct PartReader<'a, 'b> {
-    archive: &'a mut Archive<'b>,
+    pub(super) archive: &'a mut Archive<'b>,
     visited: BTreeSet<String>,
     pub(super) supplement: Supplement,
 }
@@ -142,7 +143,7 @@ pub(super) fn read_paragraphs(
     out: &mut DocumentBuilder,
 ) -> Result<(), ExtractError> {
     let mut reader = ParagraphReader { is_template, ..ParagraphReader::default() };
-    xml::walk(text, |event| {
+    xml::walk(with_operators(text).as_deref().unwrap_or(text), |event| {
         if let Some(paragraph) = reader.accept(event) {
             supplement.add(&paragraph, out);
         }

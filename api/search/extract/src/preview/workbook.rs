@@ -43,8 +43,8 @@ pub(super) fn read(content: &[u8]) -> Result<Option<Preview>, ExtractError> {
 fn read_xlsx(content: &[u8]) -> Option<Preview> {
     let mut workbook = XlsxDocument::from_reader(Cursor::new(content)).ok()?;
     workbook.ensure_styles();
-    let (mut grid, reader) = (Grid::default(), CellReader::of_xlsx(&workbook));
     let (mut archive, mut has_gap) = (Archive::open(content).ok()?, false);
+    let (mut grid, reader) = (Grid::default(), CellReader::of_xlsx(&workbook, &mut archive));
     for sheet in workbook.worksheets.iter().filter(|it| matches!(it.state, SheetState::Visible)) {
         grid.begin_sheet(&sheet.name, true);
         let entry = workbook.workbook.sheets.iter().find(|entry| entry.name == sheet.name);

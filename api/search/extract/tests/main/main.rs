@@ -25,6 +25,8 @@ mod previews;
 #[cfg(test)]
 mod scans;
 #[cfg(test)]
+mod superscripts;
+#[cfg(test)]
 mod thumbnails;
 #[cfg(test)]
 mod visible_text;
