@@ -63,6 +63,7 @@ test(
       connectors: [
         {
           sync_direction: 'smb_to_scaidrive',
+          sync_permissions: true,
           exclude_patterns: { patterns: ['*.tmp', '/Old files'] },
         },
       ],

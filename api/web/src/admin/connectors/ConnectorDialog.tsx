@@ -77,7 +77,7 @@ function saveSharePoint(form: FormData, id?: string) {
 /** Returns builders of fields that show a connector's settings. */
 function fieldsOf(connector?: Connector) {
   const values = new Map<string, unknown>(
-    Object.entries(connector ?? { server_port: 445, watch_changes: true }),
+    Object.entries(connector ?? { server_port: 445, watch_changes: true, sync_permissions: true }),
   );
   const placeholders: Partial<Record<string, string>> = text.placeholders;
   return {
