@@ -8,7 +8,7 @@ use raft_meta::query::link as query;
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::Target;
-use raft_schema::table::item::{Item, ItemId};
+use raft_schema::table::item::{Children, Item, ItemId, TrashedChildren};
 use raft_schema::table::link::{Link, LinkKind, Links, LinksByTarget};
 use raft_schema::table::notice::NoticeKind;
 
@@ -19,14 +19,30 @@ use crate::rules::{Abort, Txn, audit, notice};
 /// The links that one restriction names in the inbox of one user.
 const NOTICES_MAX: usize = 50;
 
-/// Returns the caller's tenant, unless there is nothing to do. An import copies the restrictions
-/// and the links of its source as they are.
+/// Returns the caller's tenant, unless there is nothing to do. An import also adds temporary
+/// denials, so only the importer knows which of them are restrictions.
 fn affected_tenant(txn: &Txn<'_>) -> Result<Option<TenantId>, Abort> {
     let Ok(caller) = txn.user() else { return Ok(None) };
     let applies = !caller.is_importing
         && txn.level()? >= feature::ENCLOSED_LINKS
         && !table::some::<LinksByTarget>(txn.reader(), &(caller.tenant,), 1)?.is_empty();
     Ok(applies.then_some(caller.tenant))
+}
+
+/// Returns whether a restriction of this item could disable a link.
+pub(crate) fn has_links(txn: &Txn<'_>, chain: &Chain) -> Result<bool, Abort> {
+    let Some(tenant) = affected_tenant(txn)? else { return Ok(false) };
+    let (tables, target) = (txn.reader(), chain.target());
+    // A connector imports an ACL for each new folder, so those must not read all links.
+    if let Target::Item(ItemId::Folder(folder)) = target {
+        let key = (tenant, chain.share_id, Some(folder));
+        if table::some::<Children>(tables, &key, 1)?.is_empty()
+            && table::some::<TrashedChildren>(tables, &key, 1)?.is_empty()
+        {
+            return Ok(!table::some::<LinksByTarget>(tables, &(tenant, target), 1)?.is_empty());
+        }
+    }
+    Ok(!query::within(tables, tenant, target)?.is_empty())
 }
 
 /// Disables the links on an item that has got a restriction. With `covers_contents`, also those

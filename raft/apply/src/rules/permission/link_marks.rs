@@ -166,14 +166,14 @@ fn decides_reading(entry: &Entry) -> bool {
 
 /// Returns whether an ACL keeps every user out, as a connector's does while it cannot tell who may
 /// read the item.
-fn is_closed(acl: &Acl) -> bool {
+pub(super) fn is_closed(acl: &Acl) -> bool {
     let mut deciding = acl.entries.iter().filter(|it| decides_reading(it));
     let last = deciding.find(|it| it.effect == Effect::Allow || it.trustee == Trustee::Everyone);
     last.map_or(!acl.inherits, |it| it.effect == Effect::Deny)
 }
 
 /// Compares entries, not users.
-fn may_lose_reader(old: &Acl, new: &Acl) -> bool {
+pub(super) fn may_lose_reader(old: &Acl, new: &Acl) -> bool {
     let key = |it: &Entry| (it.effect, it.trustee, it.applies_to, it.membership);
     let has_more = |one: &Acl, other: &Acl, effect: Effect| {
         let mut own = one.entries.iter().filter(|it| it.effect == effect && decides_reading(it));

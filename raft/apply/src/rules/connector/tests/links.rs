@@ -299,3 +299,38 @@ fn the_end_of_a_membership_reveals_nothing_on_a_link_to_the_share() {
         scene.delete_user(cleo, &linked);
     }
 }
+
+#[test]
+fn an_imported_restriction_disables_the_links_inside_it() {
+    let (old, new) = (feature::ENCLOSED_LINKS - 1, feature::ENCLOSED_LINKS);
+    // The folder above admits Ann, Bob and Cleo. The first ACL is older than the link.
+    for (level, acls, is_disabled) in [
+        (new, &["abc", "ab"][..], true),
+        (old, &["abc", "ab"], false),
+        (new, &["^", "ab"], true),
+        (new, &["^", "^!"], true),
+        (new, &["ac", "ac!"], true),
+        (new, &["abc", "", "ab"], true),
+        // The same readers in another form, and a time in which the item was closed.
+        (new, &["^", "abc"], false),
+        (new, &["abc", "abg"], false),
+        (new, &["abc", "", "abc"], false),
+        // The link was created in a restricted folder.
+        (new, &["ab", "a"], false),
+        (new, &["ab", "abc"], false),
+    ] {
+        let mut scene = Scene::new(level);
+        let top = scene.folder(None, "abc");
+        let board = scene.folder(Some(top), acls[0]);
+        let minutes = scene.folder(Some(board), "^");
+        let visitors = [top, minutes].map(|folder| scene.link(Some(folder)));
+        acls[1..].iter().for_each(|acl| scene.set(board, acl));
+        let Fixture { tables, tenant, now, .. } = &scene.fixture;
+        let disabled = visitors.map(|visitor| {
+            let Actor::Link(visitor) = visitor.actor() else { panic!("no link") };
+            let state = LinkState::read(tables, *now, (*tenant, visitor.link));
+            state.unwrap().unwrap().link.settings.disabled
+        });
+        assert_eq!(disabled, [false, is_disabled], "{acls:?} at level {level}");
+    }
+}
