@@ -30,9 +30,12 @@ async fn galleries_and_view_only_links_send_renditions_under_the_rules_of_their_
         ("d/4.csv", "a,b"),
         ("d/5.mp3", "sound"),
         ("outside.bmp", &image),
+        ("damaged/a.jpg", "not a picture, but a position"),
+        ("damaged/b.gif", "an animation"),
     ];
     owner.put(&files).await;
     view_only(&owner).await;
+    a_picture_that_cannot_be_rendered(&owner).await;
     gallery(&owner).await;
     one_visit_and_a_new_type(&owner).await;
     for (kind, settings, status) in [
@@ -70,6 +73,21 @@ async fn view_only(owner: &Owner) {
     viewer.get("?file=5.mp3").await.shows(200, "controlslist=\"nodownload\"");
     let mut downloader = Browser::open(owner, "d", "DOWNLOAD", json!({})).await;
     assert_eq!(downloader.get("/content?path=3.pdf&inline=true").await.text, PDF);
+}
+
+async fn a_picture_that_cannot_be_rendered(owner: &Owner) {
+    let mut viewer = Browser::open(owner, "damaged", "VIEW", json!({})).await;
+    for query in ["path=a.jpg", "path=a.jpg&inline=true"] {
+        let reply = viewer.get(&format!("/content?{query}")).await;
+        assert!(reply.status == 403 && !reply.text.contains("position"), "{}", reply.text);
+    }
+    let page = viewer.get("?file=a.jpg").await;
+    assert!(!page.shows(200, "This file has no preview").text.contains("/content?path=a.jpg"));
+    assert_eq!(viewer.get("/content?path=b.gif&inline=true").await.text, "an animation");
+    let mut viewer = Browser::open(owner, "d", "VIEW", json!({})).await;
+    viewer.get("?file=1.bmp").await.shows(200, "/content?path=1.bmp");
+    let mut downloader = Browser::open(owner, "damaged", "DOWNLOAD", json!({})).await;
+    downloader.get("/content?path=a.jpg").await.shows(200, "position");
 }
 
 async fn one_visit_and_a_new_type(owner: &Owner) {

@@ -42,7 +42,7 @@ pub use rendition::{rendition, rendition_page};
 pub(crate) use routes::routes;
 pub use transfer::content;
 pub use upload::{DROP_ZONE_FILES_MAX, SYSTEM_NAMES, upload};
-pub use view_only::is_rendered_only;
+pub use view_only::{is_rendered_only, lacks_stand_in};
 
 const COOKIE: &str = "scaidrive_link";
 /// Session tokens of one request that are checked.

@@ -21,7 +21,7 @@ use crate::state::FileState;
 /// Short, because the download button is on the page that waits.
 const CONVERSION_WAIT: Duration = Duration::from_secs(10);
 
-async fn open(
+pub(super) async fn open(
     state: &FileState,
     visitor: &Visitor,
     key: &str,

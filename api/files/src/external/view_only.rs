@@ -11,7 +11,7 @@ use api_types::v1::error::ErrorCode;
 use axum::response::Response;
 use http::{HeaderMap, HeaderValue, Method, header};
 
-use super::visitor_error;
+use super::{Visitor, rendition, visitor_error};
 use crate::present::rendition::page_response;
 use crate::present::search::search_error;
 use crate::state::FileState;
@@ -24,6 +24,29 @@ pub fn is_rendered_only(name: &str, media_type: &str) -> bool {
     PreviewKind::of(name).is_some()
         || Preview::of(media_type) == Some(Preview::Pdf)
         || ThumbnailKind::of(name, media_type) == Some(ThumbnailKind::Pdf)
+}
+
+/// Returns whether a VIEW link sends a smaller copy of a file. A still image cannot stand in for an
+/// animation, and an icon is small already.
+fn is_scaled(media_type: &str) -> bool {
+    let unscaled = ["image/gif", "image/apng", "image/vnd.microsoft.icon"];
+    Preview::of(media_type) == Some(Preview::Image)
+        && !unscaled.iter().any(|it| media_type.starts_with(it))
+}
+
+/// Returns whether a VIEW link has nothing to send for a picture, because it cannot be rendered.
+pub async fn lacks_stand_in(
+    state: &FileState,
+    visitor: &Visitor,
+    key: &str,
+    (path, media_type): (&str, &str),
+) -> Result<bool, ApiError> {
+    if !is_scaled(media_type) {
+        return Ok(false);
+    }
+    let (_, open) = Box::pin(rendition::open(state, visitor, key, path)).await?;
+    let image = state.search.thumbnail_of(&open, IMAGE_SIZE).await;
+    Ok(matches!(image, Err(SearchError::NoThumbnail(_) | SearchError::MissingTool(_))))
 }
 
 /// Returns whether a browser would show the response by itself, with its own button for saving.
@@ -48,13 +71,16 @@ pub(super) async fn stand_in(
         let error = visitor_error(state, visit.refuse(LinkRefusal::ActionNotAllowed));
         return Err(error.reword(ErrorCode::LinkNotAllowed, message));
     }
-    // A still image cannot stand in for an animation.
-    if kind != Some(Preview::Image) || media_type.starts_with("image/gif") {
+    if !is_scaled(media_type) {
         return Ok(None);
     }
     let image = match state.search.thumbnail_of(open, IMAGE_SIZE).await {
         Ok(image) => PageContent { media_type: image.media_type, bytes: image.bytes },
-        Err(SearchError::NoThumbnail(_) | SearchError::MissingTool(_)) => return Ok(None),
+        Err(SearchError::NoThumbnail(_) | SearchError::MissingTool(_)) => {
+            let message = "This picture cannot be shown, and the link allows no downloads.";
+            let error = visitor_error(state, visit.refuse(LinkRefusal::ActionNotAllowed));
+            return Err(error.reword(ErrorCode::LinkNotAllowed, message));
+        }
         Err(SearchError::Op(error)) => return Err(visitor_error(state, error)),
         Err(error) => return Err(search_error(error)),
     };

@@ -165,7 +165,17 @@ pub(super) async fn file(
             let is_text = kind == Some(Preview::Text) && info.can_download;
             Box::pin(rendition::show(visit, path, query.sheet, is_text)).await?
         }
-        Some(kind) => Some(preview(visit, info, (path, &item), kind).await?),
+        Some(kind) => {
+            let Visit { state, visitor, key, .. } = visit;
+            let lacks_picture = !info.can_download
+                && Box::pin(external::lacks_stand_in(state, visitor, key, (path, media_type)))
+                    .await?;
+            if lacks_picture {
+                None
+            } else {
+                Some(preview(visit, info, (path, &item), kind).await?)
+            }
+        }
         None => None,
     };
     let heading = if path.is_empty() { view::title(info) } else { &item.name };
