@@ -64,7 +64,10 @@ fn check_android(ann: &User, bob: &User) {
     android(ann, "PUT", &id, &change.to_string()).expect(200).containing("<note>&lt;Hi&gt;<");
     let link = newest_link(ann);
     assert_eq!(link["expires_at"], "2999-01-02T23:59:59.000Z");
-    assert_eq!(link["show_download_button"], false);
+    assert_eq!(link["link_type"], "VIEW");
+    android(ann, "PUT", &id, "permissions=1").expect(200).containing("<hide_download>1<");
+    android(ann, "PUT", &id, "hideDownload=false").expect(200).containing("<hide_download>0<");
+    assert_eq!(newest_link(ann)["link_type"], "DOWNLOAD");
     for change in ["permissions=3", "permissions=4", "expireDate=é", "expireDate=2001-01-01"] {
         android(ann, "PUT", &id, change).expect(400).containing("<statuscode>400<");
     }
@@ -118,6 +121,13 @@ fn check_rules(ann: &User, root: &User) {
     let id = create(&format!("tulip&expireDate={last_day}")).expect(200).element("id");
     android(ann, "PUT", &format!("/{id}"), "password=").expect(400).containing("link policy");
 
+    for (name, pattern, status) in [("Trees", "oak", 200), ("Stripes", "zebra", 403)] {
+        let rule =
+            json!({"name": name, "rule_type": "keyword", "pattern": pattern, "action": "warn"});
+        root.rest("POST", "/enterprise/dlp/rules", &rule).expect(201);
+        let reply = create("tulip").expect(status);
+        assert_eq!(reply.body.contains(name), status == 403, "{}", reply.body);
+    }
     let rule = json!({
         "name": "Animals", "rule_type": "keyword", "pattern": "zebra", "action": "block_external",
     });

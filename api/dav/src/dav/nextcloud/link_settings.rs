@@ -20,8 +20,21 @@ pub(super) fn date(time: Timestamp) -> String {
     format!("{:.10}", time.to_string())
 }
 
-/// Returns the kind of link that the request asks for, if it names one.
-pub(super) fn kind(request: &AppRequest) -> Result<Option<LinkKind>, DavError> {
+/// Returns the kind that a link has after the request. "Hide download" makes it a view-only link.
+pub(super) fn kind(request: &AppRequest, current: Option<LinkKind>) -> Result<LinkKind, DavError> {
+    let named = kind_of_permissions(request)?;
+    if named.zip(current).is_some_and(|(new, old)| permissions(new) != permissions(old)) {
+        let message = "A link's type cannot be changed. Create another link in the web app.";
+        return Err(DavError::bad_request(message));
+    }
+    Ok(match (current.or(named).unwrap_or(LinkKind::Download), request.flag("hideDownload")?) {
+        (kind @ LinkKind::Upload, _) | (kind, None) => kind,
+        (_, Some(true)) => LinkKind::View,
+        (_, Some(false)) => LinkKind::Download,
+    })
+}
+
+fn kind_of_permissions(request: &AppRequest) -> Result<Option<LinkKind>, DavError> {
     let bits = request.number::<u32>("permissions")?.map(|bits| bits & !MAY_SHARE);
     match (bits, request.flag("publicUpload")?.unwrap_or(false)) {
         (None, false) => Ok(None),
@@ -40,14 +53,6 @@ pub(super) fn change(
     current: Option<&LinkState>,
     latest: Option<Timestamp>,
 ) -> Result<LinkChange, DavError> {
-    let hides_download = request.flag("hideDownload")?;
-    if let Some(old) = current.map(|state| state.link.kind)
-        && (kind(request)?.is_some_and(|new| permissions(new) != permissions(old))
-            || old == LinkKind::View && hides_download == Some(false))
-    {
-        let message = "A link's type cannot be changed. Create another link in the web app.";
-        return Err(DavError::bad_request(message));
-    }
     let filled = |text: &str| (!text.trim().is_empty()).then(|| text.to_owned());
     let password = request.text("password").filter(|text| *text != PASSWORD_PLACEHOLDER);
     let shown_date = current.and_then(|state| state.expires_at).map(date);
@@ -68,7 +73,6 @@ pub(super) fn change(
         expires_at,
         custom_name: request.text("label").map(filled),
         custom_message: request.text("note").map(filled),
-        show_download_button: hides_download.map(|hides| !hides),
         ..LinkChange::default()
     })
 }

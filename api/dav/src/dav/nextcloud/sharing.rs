@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use api_http::content_rules::check_new_link;
 use api_http::present::item::media_type;
 use api_ops::links::NewLink;
 use api_ops::meta::command::link::Revoke;
@@ -111,11 +112,16 @@ async fn create_link(request: &AppRequest) -> OcsResult {
         return Err(DavError::forbidden("Choose a file or folder below the top folder."));
     };
     let (ops, call) = (&request.state.ops, &request.call);
-    let kind = link_settings::kind(request)?.unwrap_or(LinkKind::Download);
+    let kind = link_settings::kind(request, None)?;
     let latest = latest_expiry(request, request.state.world.wall()).await?;
     let settings = link_settings::change(request, None, latest)?;
-    // The apps cannot show the rules that only warn.
-    api_http::content_rules::check_new_link(ops, call, root).await?;
+    // The apps show a message only with a refusal.
+    if let Some(rule) = check_new_link(ops, call, root).await?.first() {
+        return Err(DavError::forbidden(format!(
+            "The content rule \"{rule}\" warns about this file. To share it anyway, create the \
+             link in the web app."
+        )));
+    }
     let id = ops.links().create_link(call, NewLink { root, share, kind, settings }).await?;
     Ok(present(request, &single(request, Selector::Id(id)).await?))
 }
@@ -123,8 +129,18 @@ async fn create_link(request: &AppRequest) -> OcsResult {
 async fn update_link(request: &AppRequest, number: &str) -> OcsResult {
     let state = numbered(request, number).await?.state;
     let latest = latest_expiry(request, state.link.created_at).await?;
-    let change = link_settings::change(request, Some(&state), latest)?;
-    let id = request.state.ops.links().update_link(&request.call, state.id, change).await?;
+    let kind = link_settings::kind(request, Some(state.link.kind))?;
+    let mut change = link_settings::change(request, Some(&state), latest)?;
+    let (ops, call) = (&request.state.ops, &request.call);
+    let id = if kind == state.link.kind {
+        ops.links().update_link(call, state.id, change).await?
+    } else {
+        if kind == LinkKind::Download {
+            check_new_link(ops, call, state.link.root).await?;
+            change.show_download_button = Some(true);
+        }
+        Box::pin(ops.links().update_link_with_kind(call, state.id, kind, change)).await?
+    };
     Ok(present(request, &single(request, Selector::Id(id)).await?))
 }
 
@@ -197,7 +213,6 @@ fn present(request: &AppRequest, own: &OwnLink) -> Value {
     let (link, entry, creator) = (&own.state.link, &own.item.entry, &own.creator);
     let password = link.settings.password.as_ref().map(|_| PASSWORD_PLACEHOLDER);
     let file_type = entry.file.as_ref().map(|file| media_type(&file.mime_type, &entry.name));
-    let hides_download = link.kind == LinkKind::View || !link.settings.show_download_button;
     json!({
         "id": link_number(own.state.id).to_string(),
         "share_type": LINK_SHARE_TYPE,
@@ -215,7 +230,7 @@ fn present(request: &AppRequest, own: &OwnLink) -> Value {
         "share_with": password,
         "label": link.settings.custom_name.as_deref().unwrap_or_default(),
         "note": link.settings.custom_message.as_deref().unwrap_or_default(),
-        "hide_download": u8::from(hides_download),
+        "hide_download": u8::from(link.kind == LinkKind::View),
         "path": format!("/{}", own.item.path.join("/")),
         "file_target": format!("/{}", entry.name),
         "item_type": if file_type.is_some() { "file" } else { "folder" },
