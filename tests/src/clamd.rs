@@ -18,6 +18,8 @@ use crate::server::Server;
 
 const DEFAULTS: [&str; 4] =
     ["Foreground yes", "SelfCheck 0", "AlertExceedsMax yes", "AlertEncrypted yes"];
+const MANUAL: &str = include_str!("../../deploy/manual/admin/antivirus.md");
+const UNREAD_SIGNATURES: &str = "database/scaidrive.ndb";
 const BLOCK: usize = 512;
 
 /// A running scanner. It is killed when dropped.
@@ -60,6 +62,9 @@ impl Clamd {
         let mut clamd = Self { child: None, port, files };
         clamd.configure(lines);
         clamd.write_signatures(1, 0, &[]);
+        let is_signature = |line: &&str| line.starts_with("Heuristics.ScaiDrive.");
+        let signatures = Vec::from_iter(MANUAL.lines().filter(is_signature)).join("\n");
+        fs::write(clamd.path(UNREAD_SIGNATURES), signatures).expect("the directory is writable");
         clamd.restart();
         clamd
     }
@@ -80,6 +85,12 @@ impl Clamd {
             None => format!("LocalSocket {}\n", self.address()),
         };
         fs::write(self.path("clamd.conf"), text).expect("the directory is writable");
+    }
+
+    /// Restarts it without the signatures that the manual tells operators to install.
+    pub fn remove_unread_signatures(&mut self) {
+        fs::remove_file(self.path(UNREAD_SIGNATURES)).expect("they are installed");
+        self.restart();
     }
 
     /// Returns the value of `--clamd`.

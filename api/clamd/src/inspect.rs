@@ -2,7 +2,8 @@
 //!
 //! `clamd` replies `OK` for an archive that it cannot unpack, and for a ZIP entry that it has cut
 //! off at `MaxFileSize`. So the content is also read here, as it streams by. Deflated ZIP entries
-//! and gzip streams are unpacked in memory, and searched in the same way.
+//! and gzip streams are unpacked in memory, and searched in the same way. In other containers,
+//! only `clamd` can find such parts, with signatures that the manual lists.
 
 use flate2::{Decompress, FlushDecompress, Status};
 
@@ -22,9 +23,9 @@ const ZIP64: [u8; 4] = [0xff; 4];
 const OTHER_ZIP_METHODS: [u16; 16] = [1, 2, 3, 4, 5, 6, 9, 10, 12, 14, 93, 94, 95, 96, 97, 98];
 /// The name of the stream that holds an encrypted Office document, in UTF-16.
 const OFFICE_ENCRYPTION: &[u8] = b"E\0n\0c\0r\0y\0p\0t\0e\0d\0P\0a\0c\0k\0a\0g\0e\0";
-/// How the formats start that `clamd` does not unpack: Zstandard, LZ4, lzip, LZMA, compress, WIM
-/// and SquashFS.
-const UNSUPPORTED_STARTS: [&[u8]; 7] = [
+/// How the formats start that `clamd` does not unpack: Zstandard, LZ4, lzip, LZMA, compress, WIM,
+/// SquashFS, and the packages of Debian and RPM.
+const UNSUPPORTED_STARTS: [&[u8]; 9] = [
     b"\x28\xb5\x2f\xfd",
     b"\x04\x22\x4d\x18",
     b"LZIP\x01",
@@ -32,7 +33,14 @@ const UNSUPPORTED_STARTS: [&[u8]; 7] = [
     b"\x1f\x9d\x90",
     b"MSWIM\0\0\0",
     b"hsqs",
+    b"!<arch>\ndebian-binary",
+    b"\xed\xab\xee\xdb",
 ];
+const SEVEN_ZIP: &[u8] = b"7z\xbc\xaf\x27\x1c";
+/// How the compressed formats start that only `clamd` unpacks: 7z, xz, Cabinet, XAR, ARJ, ALZip and
+/// EGG. Those of bzip2 and LHA have no fixed start.
+const OPAQUE_STARTS: [&[u8]; 7] =
+    [SEVEN_ZIP, b"\xfd7zXZ\0", b"MSCF\0\0\0\0", b"xar!\0", b"\x60\xea", b"ALZ\x01", b"EGGA\0"];
 
 /// What a file holds, at any depth.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -43,6 +51,8 @@ pub(crate) struct Findings {
     /// Only `clamd` can tell whether it has opened this: a 7z archive, or a PDF or Office document
     /// with encryption, whose password may be empty.
     pub(crate) may_be_encrypted: bool,
+    /// It holds a compressed archive that `clamd` unpacks, and the inspector does not.
+    pub(crate) has_opaque: bool,
     pub(crate) is_too_large: bool,
     /// The unpacked size of the largest deflated part.
     pub(crate) entry_bytes_max: u64,
@@ -156,7 +166,8 @@ impl Layer {
         }
         self.file_start = u64::MAX;
         findings.has_unsupported |= UNSUPPORTED_STARTS.iter().any(|start| bytes.starts_with(start));
-        findings.may_be_encrypted |= bytes.starts_with(b"7z\xbc\xaf\x27\x1c");
+        findings.may_be_encrypted |= bytes.starts_with(SEVEN_ZIP);
+        findings.has_opaque |= is_opaque(bytes);
         self.is_pdf = bytes.starts_with(b"%PDF-");
         bytes.starts_with(b"\x1f\x8b\x08").then(|| Decompress::new_gzip(15))
     }
@@ -240,6 +251,12 @@ impl Unpacking {
     }
 }
 
+fn is_opaque(start: &[u8]) -> bool {
+    OPAQUE_STARTS.iter().any(|it| start.starts_with(it))
+        || matches!(start, [b'B', b'Z', b'h', b'1'..=b'9', b'1', b'A', b'Y', ..])
+        || matches!(start, [_, _, b'-', b'l', b'h', b'0'..=b'7', b'-', ..])
+}
+
 /// Checks the first header after the signature of RAR 4 or RAR 5.
 fn is_rar(bytes: &[u8]) -> bool {
     match bytes {
@@ -298,6 +315,7 @@ mod tests {
                 (found.has_unsupported, "unsupported"),
                 (found.has_encrypted, "encrypted"),
                 (found.may_be_encrypted, "maybe encrypted"),
+                (found.has_opaque, "opaque"),
                 (found.is_too_large, "too large"),
             ];
             let kinds = Vec::from_iter(kinds.iter().filter(|it| it.0).map(|it| it.1));
@@ -316,6 +334,9 @@ mod tests {
             ("RAR 5", rar5.clone(), "rar"),
             ("a self-extractor", [b"MZ program", &rar5[..]].concat(), "rar"),
             ("Zstandard", ZSTD.to_vec(), "unsupported"),
+            ("a Debian package", b"!<arch>\ndebian-binary   0".to_vec(), "unsupported"),
+            ("xz", b"\xfd7zXZ\0 and so on".to_vec(), "opaque"),
+            ("bzip2", b"BZh91AY&SY and so on".to_vec(), "opaque"),
             ("LZMA in ZIP", zip(0, 14, b"text"), "unsupported"),
             ("ZIP64", zip64, "unsupported"),
             ("no central directory", zip(8, 8, b"text"), "unsupported"),

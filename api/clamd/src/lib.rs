@@ -46,6 +46,10 @@ enum Ability {
     OpensRar,
     /// It needs `AlertEncrypted`.
     ReportsEncryption,
+    /// It needs the manual's signatures for archives that it does not unpack.
+    ReportsUnread,
+    /// It opens RAR, or has the signature for it.
+    OpensOrReportsRar,
 }
 
 /// What `clamd` has shown since it last passed the probe of its limits.
@@ -53,7 +57,7 @@ enum Ability {
 struct Probed {
     at: Instant,
     /// Whether it has each [`Ability`], once that was needed.
-    abilities: [Option<bool>; 2],
+    abilities: [Option<bool>; 4],
     /// It scans an entry of this size completely.
     entry_bytes: u64,
 }
@@ -91,7 +95,7 @@ impl Clamd {
         let error = match self.send(probe::nested_archive()).await? {
             Reply::LimitExceeded => {
                 *self.probed() =
-                    Some(Probed { at: self.world.now(), abilities: [None; 2], entry_bytes: 0 });
+                    Some(Probed { at: self.world.now(), abilities: [None; 4], entry_bytes: 0 });
                 return Ok(());
             }
             Reply::Clean => {
@@ -139,6 +143,7 @@ impl Clamd {
             Reply::Found(signature) => ScanOutcome::Infected(signature),
             Reply::LimitExceeded | Reply::StreamTooLong => ScanOutcome::TooLarge,
             Reply::Encrypted => ScanOutcome::Encrypted,
+            Reply::Unread => ScanOutcome::Unsupported,
         })
     }
 
@@ -150,6 +155,7 @@ impl Clamd {
             || (findings.has_rar && !self.has(Ability::OpensRar).await?)
             || ((findings.has_rar || findings.may_be_encrypted)
                 && !self.has(Ability::ReportsEncryption).await?)
+            || (findings.has_opaque && !self.reports_skipped_parts().await?)
         {
             ScanOutcome::Unsupported
         } else if findings.is_too_large || !self.scans_entry(findings.entry_bytes_max).await? {
@@ -159,16 +165,27 @@ impl Clamd {
         })
     }
 
+    /// Returns whether `clamd` says what it skips in an archive that only it can unpack.
+    async fn reports_skipped_parts(&self) -> Result<bool, ScanError> {
+        Ok(self.has(Ability::ReportsUnread).await? && self.has(Ability::OpensOrReportsRar).await?)
+    }
+
     async fn has(&self, ability: Ability) -> Result<bool, ScanError> {
         let known = self.probed().and_then(|probed| probed.abilities[ability as usize]);
         if let Some(has) = known {
             return Ok(has);
         }
-        let (sample, expected) = match ability {
-            Ability::OpensRar => (probe::rar_archive(), Reply::LimitExceeded),
-            Ability::ReportsEncryption => (probe::encrypted_archive(), Reply::Encrypted),
+        let sample = match ability {
+            Ability::OpensRar | Ability::OpensOrReportsRar => probe::rar_archive(),
+            Ability::ReportsEncryption => probe::encrypted_archive(),
+            Ability::ReportsUnread => probe::zstandard_file(),
         };
-        let has = self.send(sample).await? == expected;
+        let has = matches!(
+            (ability, self.send(sample).await?),
+            (Ability::OpensRar | Ability::OpensOrReportsRar, Reply::LimitExceeded)
+                | (Ability::ReportsEncryption, Reply::Encrypted)
+                | (Ability::ReportsUnread | Ability::OpensOrReportsRar, Reply::Unread)
+        );
         if let Some(probed) = self.probed().as_mut() {
             probed.abilities[ability as usize] = Some(has);
         }

@@ -33,6 +33,11 @@ pub(crate) fn rar_archive() -> Vec<u8> {
     [&b"Rar!\x1a\x07\0"[..], &archive, &file, &content, &block(0x7b, 0x4000, &[])].concat()
 }
 
+/// Returns the start of a Zstandard file, which no `clamd` unpacks.
+pub(crate) fn zstandard_file() -> Vec<u8> {
+    [&b"\x28\xb5\x2f\xfd"[..], &[0; 60]].concat()
+}
+
 /// Returns a ZIP archive whose one entry is marked as encrypted.
 pub(crate) fn encrypted_archive() -> Vec<u8> {
     // Version 2.0, encrypted, stored, no time and no checksum, 32 bytes for 20, a name of 1 byte.

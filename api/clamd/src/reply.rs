@@ -17,6 +17,9 @@ pub(crate) enum Reply {
     LimitExceeded,
     /// `AlertEncrypted` reports an encrypted archive or document as a finding.
     Encrypted,
+    /// One of the manual's signatures has found an archive that `clamd` does not unpack. Their
+    /// prefix makes `clamd` go on, and report malware instead if it finds some.
+    Unread,
     /// The stream is longer than `StreamMaxLength`.
     StreamTooLong,
 }
@@ -36,6 +39,7 @@ pub(crate) fn parse_scan(text: &str) -> Result<Reply, String> {
     match text.strip_prefix("stream: ").and_then(|rest| rest.strip_suffix(" FOUND")) {
         Some(name) if name.starts_with("Heuristics.Limits.Exceeded") => Ok(Reply::LimitExceeded),
         Some(name) if name.starts_with("Heuristics.Encrypted.") => Ok(Reply::Encrypted),
+        Some(name) if name.starts_with("Heuristics.ScaiDrive.Unread.") => Ok(Reply::Unread),
         Some(name) => Ok(Reply::Found(name.to_owned())),
         None => Err(unexpected(text)),
     }

@@ -8,7 +8,7 @@ use super::clients::{Files, Office, read_all};
 
 /// Writes archives of a file with the marker, and harmless ones.
 const SCRIPT: &str = r#"
-import io, struct, sys, zipfile, zlib
+import bz2, io, lzma, struct, sys, tarfile, zipfile, zlib
 bad = b'a program ' * 50 + sys.argv[1].encode()
 def zipped(data, method=zipfile.ZIP_DEFLATED, **options):
     buffer = io.BytesIO()
@@ -19,7 +19,19 @@ def block(kind, flags, body=b''):
     header = struct.pack('<BHH', kind, flags, 7 + len(body)) + body
     return struct.pack('<H', zlib.crc32(header) & 0xffff) + header
 rar = b'Rar!\x1a\x07\0' + block(0x73, 0, bytes(6)) + block(0x7b, 0x4000)
+def tar(*files):
+    buffer = io.BytesIO()
+    with tarfile.open(fileobj=buffer, mode='w') as archive:
+        for number, data in enumerate(files):
+            entry = tarfile.TarInfo(str(number))
+            entry.size = len(data)
+            archive.addfile(entry, io.BytesIO(data))
+    return buffer.getvalue()
 for name, data in {
+    'good.txz': lzma.compress(tar(b'text', zipped(b'text'))), 'good.bz2': bz2.compress(b'text'),
+    'rar.txz': lzma.compress(tar(b'text', rar)), 'rar.bz2': bz2.compress(rar),
+    'both.txz': lzma.compress(tar(rar, bad)),
+    'zip.xz': lzma.compress(zipped(bad, zipfile.ZIP_LZMA)),
     'bad.zip': zipped(bad), 'good.zip': zipped(bytes(1 << 20)),
     'a.rar': rar, 'rar.zip': zipped(rar),
     'large.zip': zipped(bytes(1 << 20) + bad), 'nested.zip': zipped(zipped(bytes(1 << 20) + bad)),
@@ -48,17 +60,18 @@ fn what_the_scanner_cannot_read_is_not_scanned_and_can_be_released() {
     let office = Office::new(Clamd::with_settings(&["MaxFileSize 1M"]));
     office.upload(&archives());
     for (expected, names) in [
-        ("infected", &["bad.zip"][..]),
-        ("clean", &["good.zip", "a.7z"]),
+        ("infected", &["bad.zip", "both.txz"][..]),
+        ("clean", &["good.zip", "a.7z", "good.txz", "good.bz2"]),
         ("too_large", &["large.zip", "nested.zip"]),
         ("unsupported", &["a.rar", "rar.zip", "lzma.zip", "zip64.zip"]),
+        ("unsupported", &["rar.txz", "rar.bz2", "zip.xz"]),
     ] {
         names.iter().for_each(|name| check(&office, name, expected));
     }
 
     let (root, bob) = (Client::new(&office.ann.server, "root@example.com"), office.bob());
     let list = root.run(&["antivirus", "list", "--not-scanned"]).output;
-    assert!(list.matches("not scanned").count() == 6 && !list.contains("bad.zip"), "{list}");
+    assert!(list.matches("not scanned").count() == 9 && !list.contains("bad.zip"), "{list}");
     let can_get = |name: &str| bob.try_run(&["cat", &format!("Team:/{name}")]).code == Some(0);
     assert!(can_get("a.rar"));
     office.set_policy("refuse");
@@ -76,4 +89,17 @@ fn a_scanner_that_hides_encryption_calls_nothing_clean_that_may_be_encrypted() {
     office.upload(&archives());
     check(&office, "a.7z", "unsupported");
     check(&office, "good.zip", "clean");
+}
+
+#[test]
+fn a_scanner_that_does_not_report_skipped_parts_calls_nothing_clean_that_only_it_unpacks() {
+    let mut clamd = Clamd::start();
+    clamd.remove_unread_signatures();
+    let office = Office::new(clamd);
+    office.upload(&archives());
+    for name in ["rar.txz", "rar.bz2", "rar.zip", "good.txz"] {
+        check(&office, name, "unsupported");
+    }
+    check(&office, "good.zip", "clean");
+    check(&office, "both.txz", "infected");
 }
