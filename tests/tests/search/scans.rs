@@ -284,3 +284,47 @@ async fn without_ocr_a_scan_needs_a_confirmation_and_a_photo_or_video_does_not()
     assert_eq!(admin.send("POST", &path, Some(files)).await.0, 422);
     assert_eq!(refusal(&admin, &token, "scan.pdf").await, "content_unchecked");
 }
+
+/// Returns a JPEG with a camera's Exif data that shows this many lines of print.
+async fn photographed(user: &User, share: &str, lines: usize) -> Vec<u8> {
+    let line = format!("({})' ", "The secret harvest report is for the board alone. ".repeat(2));
+    let page = pdf_of(&[format!("BT /F 8 Tf 11 TL 9 98 Td {} ET", line.repeat(lines))], "");
+    let file = user.upload(share, "original.pdf", &page).await;
+    let picture = user.0.get(&format!("/files/{file}/thumbnail?size=1024")).await;
+    let picture = picture.bytes().await.expect("a body");
+    user.ok("DELETE", &format!("/files/{file}"), None).await;
+    // One directory points to another, which has an exposure time.
+    let exif = b"Exif\0\0MM\0*\0\0\0\x08\0\x01\x87\x69\0\x04\0\0\0\x01\0\0\0\x16\
+        \0\x01\x82\x9a\0\x05\0\0\0\x01\0\0\0\0";
+    let length = u16::try_from(exif.len() + 2).expect("a short segment").to_be_bytes();
+    [&picture[..2], b"\xff\xe1", &length, exif, &picture[2..]].concat()
+}
+
+#[tokio::test]
+async fn a_photographed_document_waits_for_ocr_and_unread_formats_need_a_confirmation() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = search_node(home.path(), 1).ready();
+    let admin = User::at(&server, ADMIN);
+    let share = admin.0.make_share().await;
+    let token = link_share(&admin, &share).await;
+    let page = photographed(&admin, &share, 8).await;
+    let binary = |start: &[u8]| [start, &crate::random_bytes(4_000)].concat();
+    for (name, content) in [
+        ("page.jpg", page),
+        ("sign.jpg", photographed(&admin, &share, 1).await),
+        ("a.7z", binary(b"7z\xbc\xaf\x27\x1c\0\x04")),
+        ("a.rar", binary(b"Rar!\x1a\x07\0")),
+        ("long.txt", [b"words\n".repeat(3 << 20), b"harvest".to_vec()].concat()),
+    ] {
+        admin.upload(&share, name, &content).await;
+    }
+    for (keyword, expected) in [("absent", Value::Null), ("harvest", json!("unspecified"))] {
+        block(&admin, keyword, false).await;
+        while refusal(&admin, &token, "page.jpg").await == "content_check_pending" {}
+        assert_eq!(refusal(&admin, &token, "page.jpg").await, expected);
+    }
+    assert_eq!(refusal(&admin, &token, "sign.jpg").await, Value::Null);
+    for name in ["a.7z", "a.rar", "long.txt"] {
+        assert_eq!(refusal(&admin, &token, name).await, "content_unchecked", "{name}");
+    }
+}

@@ -40,7 +40,8 @@ const CHECK_TIME_MAX: Duration = Duration::from_secs(10);
 const OCR_WAIT_MAX: Duration = Duration::from_secs(20);
 const OCR_POLL: Duration = Duration::from_millis(200);
 
-/// Why a file may hold text that the rules have not seen. A photo or a recording has none.
+/// Why a file may hold text that the rules have not seen. A recording has none, and neither has
+/// a photo that shows no print.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unchecked {
     /// OCR is reading its scanned pages.
@@ -56,6 +57,8 @@ pub struct FileText {
     pub text: String,
     /// Whether all of the file is text, and was read without OCR.
     pub is_complete: bool,
+    /// A part of it stays unread even after OCR.
+    pub has_skipped_part: bool,
     pub unchecked: Option<Unchecked>,
 }
 

@@ -38,6 +38,12 @@ impl Ocr {
             .then(|| stamp(&(languages, pages_max, self.reads_photos(is_image))))
     }
 
+    /// Like [`Self::profile`], for a picture that is read even if it is no scan.
+    pub(crate) fn photo_profile(&self) -> Option<u64> {
+        let OcrSettings { languages, pages_max, images, .. } = &self.settings;
+        (*images != OcrImages::None).then(|| stamp(&(languages, pages_max, true)))
+    }
+
     fn reads_photos(&self, is_image: bool) -> bool {
         is_image && self.settings.images == OcrImages::All
     }

@@ -107,40 +107,51 @@ impl VersionReader<'_> {
 
     /// Adds what OCR has read, and requests that if it is missing.
     async fn add_scans(&self, format: Format, all: &mut FileText) -> Result<(), SearchError> {
-        let Self { contents, ocr, file, numbered } = *self;
+        let Self { contents, file, numbered, .. } = *self;
         let content = locate(&contents.ops, file, numbered, format).await?;
+        let is_scanned = all.unchecked == Some(Unchecked::Scanned);
         // Before the results are read, so that one which arrives meanwhile is not missed.
-        if all.unchecked == Some(Unchecked::Scanned) {
-            all.unchecked = Some(match Box::pin(ocr.request(content.clone())).await? {
+        if is_scanned {
+            all.unchecked = Some(match Box::pin(self.request_ocr(&content)).await? {
                 OcrProgress::Pending => Unchecked::Pending,
                 OcrProgress::Finished => Unchecked::Unreadable,
                 OcrProgress::Unavailable => Unchecked::Scanned,
             });
-        } else if all.unchecked.is_some() {
-            return Box::pin(self.add_recognised(all)).await.map(drop);
         }
-        if let Some(document) = Box::pin(self.add_recognised(all)).await?
-            && all.unchecked.is_some()
-        {
+        let Some(document) = Box::pin(self.recognised()).await? else { return Ok(()) };
+        append(all, &document.text);
+        if is_scanned {
             // A drawing on white looks like paper, and has no text.
             let is_drawing = format == Format::Image && document.skipped.is_none();
             let has_gap = match gap(&content, &Ok(document)) {
                 Some((Cause::NoText, _)) => !is_drawing,
                 gap => gap.is_some(),
             };
-            all.unchecked = has_gap.then_some(Unchecked::Unreadable);
+            all.unchecked = (has_gap || all.has_skipped_part).then_some(Unchecked::Unreadable);
         }
         Ok(())
     }
 
-    /// Appends the newest result of OCR, and returns it.
-    async fn add_recognised(&self, all: &mut FileText) -> Result<Option<Document>, SearchError> {
+    /// Uses the result that the index needs too. That leaves out a photographed document, which is
+    /// then read for the rules alone.
+    async fn request_ocr(&self, content: &FileContent) -> Result<OcrProgress, SearchError> {
+        let progress = Box::pin(self.ocr.request(content.clone(), false)).await?;
+        if progress == OcrProgress::Finished
+            && content.format == Format::Image
+            && Box::pin(self.recognised()).await?.is_none()
+        {
+            return Box::pin(self.ocr.request(content.clone(), true)).await;
+        }
+        Ok(progress)
+    }
+
+    /// Returns the newest result of OCR.
+    async fn recognised(&self) -> Result<Option<Document>, SearchError> {
         let Self { contents, file, numbered, .. } = *self;
         for row in ocr_results(&contents.ops, file, numbered).await? {
             if let Ok(document) = Box::pin(contents.load::<Document>(file.0, &row)).await?
                 && document.scans == Scans::Recognised
             {
-                append(all, &document.text);
                 return Ok(Some(document));
             }
         }
@@ -161,7 +172,7 @@ impl VersionReader<'_> {
         Ok(ops.world.blocking(detect).await)
     }
 
-    /// Tells a picture that looks like a scan from a photo or an icon.
+    /// Tells a scanned or photographed document from other pictures.
     async fn classify_picture(
         &self,
         content: &FileContent,
@@ -187,14 +198,20 @@ impl VersionReader<'_> {
         let document = indexed.unwrap_or_default();
         // OCR misses handwriting and stamps, so a scan never counts as completely read.
         let is_complete = !has_gap && document.scans == Scans::None && !document.text.is_empty();
-        let mut all = FileText { text: document.text, is_complete, unchecked };
+        let mut all =
+            FileText { text: document.text, is_complete, unchecked, has_skipped_part: false };
         // A deletion can interrupt a phrase, so rules need the text both with and without it.
-        if is_readable && matches!(format, Format::Office | Format::Archive | Format::Email) {
+        // The same reading finds the pictures that show text.
+        let is_container =
+            matches!(format, Format::Office | Format::Archive | Format::Email | Format::Pdf);
+        if is_readable && is_container {
             let bytes = self.contents.read(&content).await?.unwrap_or_default();
             let hidden = outcome(self.contents.extractor.extract_all(format, bytes).await)?;
             all.is_complete &= gap(&content, &hidden).is_none();
             all.unchecked = find_unchecked(&content, &hidden);
-            append(&mut all, &hidden.unwrap_or_default().text);
+            let hidden = hidden.unwrap_or_default();
+            all.has_skipped_part = hidden.skipped.is_some();
+            append(&mut all, &hidden.text);
         }
         Ok(all)
     }

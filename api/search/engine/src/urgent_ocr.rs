@@ -44,15 +44,17 @@ impl UrgentOcr {
         (self.shared.ocr.is_working(), lock(&self.queued).contains(&key))
     }
 
-    /// Queues a file, unless it has a result or OCR does not work here.
+    /// Queues a file, unless it has a result or OCR does not work here. With `is_photo`, a picture
+    /// is read even if it is no scan.
     pub(crate) async fn request(
         self: &Arc<Self>,
         content: FileContent,
+        is_photo: bool,
     ) -> Result<OcrProgress, SearchError> {
         let (contents, ocr) = (&self.shared.contents, &self.shared.ocr);
         let is_image = content.format == Format::Image;
-        let kind =
-            ocr.profile(is_image).map(|it| format!("{}{it:016x}", content.ocr_kind_prefix()));
+        let profile = if is_photo { ocr.photo_profile() } else { ocr.profile(is_image) };
+        let kind = profile.map(|it| format!("{}{it:016x}", content.ocr_kind_prefix()));
         let Some(Ok(target)) = kind.map(|kind| content.target(kind)) else {
             return Ok(OcrProgress::Unavailable);
         };
@@ -68,7 +70,8 @@ impl UrgentOcr {
         let key = (content.tenant, content.version);
         let mut queued = lock(&self.queued);
         if queued.len() < QUEUED_MAX && queued.insert(key) {
-            let (this, options) = (Arc::clone(self), ocr.options(tesseract, is_image));
+            let (this, mut options) = (Arc::clone(self), ocr.options(tesseract, is_image));
+            options.reads_photos |= is_photo;
             drop(contents.ops.world.spawn(async move {
                 Box::pin(this.read(&content, &target, options)).await;
                 lock(&this.queued).remove(&key);

@@ -8,8 +8,9 @@ use office_oxide::cfb::{CfbReader, EntryType};
 
 use super::binary::{Fields, legacy_text};
 use super::nested::{is_picture, read_file};
+use super::print;
 use super::{microsoft, outlook, ruby};
-use crate::document::DocumentBuilder;
+use crate::document::{Coverage, DocumentBuilder};
 use crate::error::ExtractError;
 
 const MAIN_STREAMS: [(&str, DocumentFormat); 4] = [
@@ -94,6 +95,11 @@ impl<'a> Compound<'a> {
             if let Some(stream) = self.stream(&storage, "worddocument")? {
                 out.push_paragraph(&ruby::doc_paragraphs(&stream));
             }
+            if out.coverage == Coverage::All {
+                for name in ["data", "pictures", "worddocument"] {
+                    print::note_embedded(&self.stream(&storage, name)?.unwrap_or_default(), out);
+                }
+            }
             // The ActiveX controls of a workbook can hold text.
             if has("ctls") {
                 out.skip(ExtractError::Unsupported);
@@ -164,7 +170,11 @@ pub(super) fn read_native(data: &[u8], out: &mut DocumentBuilder) -> Result<(), 
 
 /// Reads an object that has no name. Like the other pictures of a document, a picture is left out.
 pub(super) fn read_object(content: &[u8], out: &mut DocumentBuilder) -> Result<(), ExtractError> {
-    if is_picture(content) { Ok(()) } else { read_unwrapped("", content, out) }
+    if !is_picture(content) {
+        return read_unwrapped("", content, out);
+    }
+    print::note_picture(content, out);
+    Ok(())
 }
 
 fn read_unwrapped(

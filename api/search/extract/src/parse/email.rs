@@ -7,7 +7,7 @@ use mail_parser::{Message, MessageParser, MessagePart, MimeHeaders, PartType};
 
 use super::nested::{is_picture, read_file};
 use super::supplement::Supplement;
-use super::{COMPOUND_FILE, compound, html};
+use super::{COMPOUND_FILE, compound, html, print};
 use crate::document::DocumentBuilder;
 use crate::encoding;
 use crate::error::ExtractError;
@@ -130,7 +130,10 @@ pub(super) fn read_attachment(
         "multipart/signed" => read_mime(content, out),
         // A signature is a DER sequence.
         _ if SIGNATURES.contains(&mime) && matches!(content, [0x30, 0x80..=0x83, ..]) => Ok(()),
-        _ if is_inline && is_picture(content) => Ok(()),
+        _ if is_inline && is_picture(content) => {
+            print::note_picture(content, out);
+            Ok(())
+        }
         _ => read_file(name, Some(mime), content, out),
     }
 }

@@ -22,6 +22,7 @@ mod onenote;
 mod open_document;
 pub(crate) mod outlook;
 pub(crate) mod pdf;
+mod print;
 mod rich_strings;
 mod rtf;
 mod ruby;

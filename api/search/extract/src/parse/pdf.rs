@@ -6,7 +6,7 @@ mod lines;
 use hayro::hayro_interpret::font::{Glyph, GlyphRun};
 use hayro::hayro_interpret::hayro_cmap::{BfString, WritingMode};
 use hayro::hayro_interpret::{
-    BlendMode, ClipPath, Context, Device, DrawMode, DrawProps, Image, ImageDrawProps,
+    BlendMode, ClipPath, Context, Device, DrawMode, DrawProps, Image, ImageData, ImageDrawProps,
     InterpreterCache, InterpreterSettings, SoftMask, TransformExt, interpret_page,
 };
 use hayro::hayro_syntax::page::Page;
@@ -14,10 +14,11 @@ use hayro::hayro_syntax::{LoadPdfError, Pdf};
 use hayro::kurbo::{BezPath, PathEl, Rect};
 use hayro::vello_cpu::color::palette::css::WHITE;
 use hayro::{PixmapSettings, RenderCache, RenderSettings};
-use image::GrayImage;
+use image::{DynamicImage, GrayImage, RgbImage};
 
+use super::print;
 use super::scan::push_recognised;
-use crate::document::DocumentBuilder;
+use crate::document::{Coverage, DocumentBuilder};
 use crate::error::ExtractError;
 use crate::ocr;
 
@@ -56,7 +57,10 @@ pub(super) fn read(content: &[u8], out: &mut DocumentBuilder) -> Result<(), Extr
             page.xref(),
             InterpreterSettings::default(),
         );
-        let mut device = TextDevice::default();
+        let mut device = TextDevice {
+            examines_pictures: out.coverage == Coverage::All,
+            ..TextDevice::default()
+        };
         interpret_page(page, &mut context, &mut device);
         out.begin_page(index);
         let text = std::mem::take(&mut device.lines).finish();
@@ -66,6 +70,8 @@ pub(super) fn read(content: &[u8], out: &mut DocumentBuilder) -> Result<(), Extr
                 Ok(recognised) => push_recognised(&recognised, &text, out),
                 Err(error) => out.skip(error),
             }
+        } else if device.has_printed_picture && !device.has_invisible_text {
+            print::note_unread(out);
         }
         annotations.read_page(page, &text, out);
     }
@@ -87,6 +93,38 @@ struct TextDevice {
     image_area: f64,
     /// The pixels of the largest image, and its pixels per point.
     largest_image: Option<(u64, f64)>,
+    /// For content rules: whether to look for print in pictures, and whether there was some.
+    examines_pictures: bool,
+    has_printed_picture: bool,
+}
+
+/// A picture that is too large to decode counts as print.
+fn shows_print(image: &Image<'_, '_>, pixels: u64) -> bool {
+    if ocr::check_pixels(pixels).is_err() {
+        return true;
+    }
+    let mut gray = None;
+    match image {
+        // A stencil is opaque where it has ink.
+        Image::Stencil(stencil) => stencil.with_stencil(
+            |mask, _| {
+                let inverted = mask.data.iter().map(|value| !value).collect();
+                gray = GrayImage::from_raw(mask.width, mask.height, inverted);
+            },
+            None,
+        ),
+        Image::Raster(raster) => raster.with_rgba(
+            |data, _| {
+                gray = match data {
+                    ImageData::Luma(it) => GrayImage::from_raw(it.width, it.height, it.data),
+                    ImageData::Rgb(it) => RgbImage::from_raw(it.width, it.height, it.data)
+                        .map(|rgb| DynamicImage::from(rgb).into_luma8()),
+                };
+            },
+            None,
+        ),
+    }
+    gray.is_some_and(|gray| print::shows_print(&gray))
 }
 
 impl TextDevice {
@@ -157,6 +195,9 @@ impl<'a> Device<'a> for TextDevice {
         let pixel_area = props.transform.determinant().abs();
         let pixels = u64::from(image.width()) * u64::from(image.height());
         self.image_area += pixel_area * pixels as f64;
+        if self.examines_pictures && !self.has_printed_picture && pixels >= print::PIXELS_MIN {
+            self.has_printed_picture = shows_print(&image, pixels);
+        }
         if self.largest_image.is_none_or(|(largest, _)| pixels > largest) {
             self.largest_image = Some((pixels, pixel_area.sqrt().recip()));
         }

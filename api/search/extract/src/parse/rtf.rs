@@ -68,7 +68,23 @@ pub(super) fn read(content: &[u8], out: &mut DocumentBuilder) -> Result<(), Extr
             native_data(object).ok_or_else(|| ExtractError::corrupt("an object is incomplete"));
         out.nest("", |out| compound::read_native(data?, out));
     }
+    if out.coverage == Coverage::All {
+        note_pictures(content, out);
+    }
     Ok(())
+}
+
+/// A picture is the hexadecimal digits at the end of its group.
+fn note_pictures(content: &[u8], out: &mut DocumentBuilder) {
+    for group in content.split(|byte| b"{}".contains(byte)) {
+        let is_data = |byte: &u8| byte.is_ascii_hexdigit() || byte.is_ascii_whitespace();
+        let data = group.iter().rev().take_while(|byte| is_data(byte));
+        // From the end, because the last control word may also end in digits.
+        let digits: Vec<u32> = data.filter_map(|byte| char::from(*byte).to_digit(16)).collect();
+        let pairs = digits.as_chunks::<2>().0.iter().rev();
+        let bytes: Vec<u8> = pairs.map(|[low, high]| (high << 4 | low).to_le_bytes()[0]).collect();
+        super::print::note_embedded(&bytes, out);
+    }
 }
 
 /// Returns the text without embedded objects.

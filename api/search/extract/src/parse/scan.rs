@@ -6,6 +6,7 @@ use image::metadata::Orientation;
 use image::{DynamicImage, GenericImageView, GrayImage, ImageDecoder, ImageError, ImageReader};
 
 use super::archive::Archive;
+use super::print;
 use crate::document::{Coverage, Document, DocumentBuilder};
 use crate::error::ExtractError;
 use crate::format::Format;
@@ -55,13 +56,17 @@ pub(super) fn read_image(content: &[u8], out: &mut DocumentBuilder) -> Result<()
     // A TIFF file has the structure of Exif data itself.
     let exif = header.exif_metadata().ok().flatten();
     let is_photo = find_exposure_time(exif.as_deref().unwrap_or(content)).is_some();
-    if (pages == 1 && width.max(height) < EDGE_MIN) || (is_photo && !is_wanted) {
+    if (pages == 1 && width.max(height) < EDGE_MIN) || (is_photo && !is_wanted && !is_for_rules) {
         return Err(ExtractError::NotAScan);
     }
     drop(header);
-    // Content rules must tell a scan from a photo without Exif data, also where OCR is missing.
+    // Content rules must tell a document from other pictures, also where OCR is missing.
     if is_for_rules && pages == 1 {
-        decode(&first, false)?;
+        let picture = decode_any(&first)?;
+        let is_scan = !is_photo && looks_like_paper(&picture);
+        if !is_scan && !print::shows_print(&into_gray(picture)?) {
+            return Err(ExtractError::NotAScan);
+        }
     }
     drop(first);
     for number in 1..=pages {
@@ -81,7 +86,8 @@ pub(super) fn read_image(content: &[u8], out: &mut DocumentBuilder) -> Result<()
     Ok(())
 }
 
-/// Marks a document as incomplete if it holds a picture of a page. OCR does not read those.
+/// Marks a document as incomplete if a picture in it shows print, or is a page. A page may be
+/// handwritten. OCR reads neither.
 pub(super) fn note_pasted_pages(archive: &mut Archive<'_>, out: &mut DocumentBuilder) {
     let is_page = |content: &[u8]| {
         let Ok((width, height)) = open(content).map(|header| header.dimensions()) else {
@@ -93,11 +99,19 @@ pub(super) fn note_pasted_pages(archive: &mut Archive<'_>, out: &mut DocumentBui
             && read_image(content, &mut DocumentBuilder::covering(Coverage::All))
                 != Err(ExtractError::NotAScan)
     };
+    // Office programs store a picture of the first page, whose text is read anyway.
+    let is_preview = |name: &str| {
+        let name = name.trim_start_matches('/').to_ascii_lowercase();
+        ["thumbnails/", "docprops/", "preview"].iter().any(|start| name.starts_with(start))
+    };
     let mut pictures = archive.names();
-    pictures.retain(|name| Format::of(name, None) == Some(Format::Image));
-    if pictures.iter().any(|name| archive.bytes(name).ok().flatten().is_some_and(|it| is_page(&it)))
-    {
-        out.skip(ExtractError::Limit("a picture in the document looks like a scan".to_owned()));
+    pictures.retain(|name| Format::of(name, None) == Some(Format::Image) && !is_preview(name));
+    for name in pictures {
+        let Ok(Some(content)) = archive.bytes(&name) else { continue };
+        if is_page(&content) {
+            return print::note_unread(out);
+        }
+        print::note_picture(&content, out);
     }
 }
 
@@ -136,17 +150,26 @@ fn convert(error: ImageError) -> ExtractError {
     }
 }
 
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "edges are limited")]
-fn decode(content: &[u8], is_wanted: bool) -> Result<GrayImage, ExtractError> {
-    let mut decoder = open(content)?;
+/// Returns the pixels as they are stored, whatever they show.
+fn decode_any(content: &[u8]) -> Result<DynamicImage, ExtractError> {
+    let decoder = open(content)?;
     let (width, height) = decoder.dimensions();
     ocr::check_pixels(u64::from(width) * u64::from(height))?;
     if decoder.total_bytes() > PIXEL_BYTES_MAX {
         return Err(ExtractError::Bomb);
     }
-    let orientation = decoder.orientation().unwrap_or(Orientation::NoTransforms);
-    let mut image = DynamicImage::from_decoder(decoder).map_err(convert)?;
-    if width.min(height) == 0 || !(is_wanted || looks_like_paper(&image)) {
+    if width.min(height) == 0 {
+        return Err(ExtractError::NotAScan);
+    }
+    DynamicImage::from_decoder(decoder).map_err(convert)
+}
+
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "edges are limited")]
+fn decode(content: &[u8], is_wanted: bool) -> Result<GrayImage, ExtractError> {
+    let orientation = open(content)?.orientation().unwrap_or(Orientation::NoTransforms);
+    let mut image = decode_any(content)?;
+    let (width, height) = image.dimensions();
+    if !(is_wanted || looks_like_paper(&image)) {
         return Err(ExtractError::NotAScan);
     }
     // The pixels of a fax are twice as high as wide.
@@ -158,6 +181,11 @@ fn decode(content: &[u8], is_wanted: bool) -> Result<GrayImage, ExtractError> {
         image = image.thumbnail_exact(scaled(width), scaled(height));
     }
     image.apply_orientation(orientation);
+    into_gray(image)
+}
+
+/// What is transparent becomes white.
+pub(super) fn into_gray(image: DynamicImage) -> Result<GrayImage, ExtractError> {
     if !image.has_alpha() {
         return Ok(image.into_luma8());
     }

@@ -9,6 +9,10 @@ use image::{ExtendedColorType, GrayImage, ImageEncoder, Luma};
 
 use crate::documents::{extractor, pdf};
 
+/// Exif data in which one directory points to another, which has an exposure time.
+const CAMERA: &[u8] = b"MM\0*\0\0\0\x08\0\x01\x87\x69\0\x04\0\0\0\x01\0\0\0\x16\
+    \0\x01\x82\x9a\0\x05\0\0\0\x01\0\0\0\0";
+
 fn options() -> OcrOptions {
     let tesseract = Tesseract::find("tesseract".as_ref()).expect("tesseract-ocr is installed");
     OcrOptions { tesseract, languages: vec!["eng".into()], pages_max: 2, reads_photos: false }
@@ -60,10 +64,7 @@ async fn the_pages_of_a_tiff_are_read_up_to_the_limit() {
 
 #[tokio::test]
 async fn photos_are_read_only_on_request() {
-    // One directory points to another, which has an exposure time.
-    let camera = b"MM\0*\0\0\0\x08\0\x01\x87\x69\0\x04\0\0\0\x01\0\0\0\x16\
-        \0\x01\x82\x9a\0\x05\0\0\0\x01\0\0\0\0";
-    let photo = png(&scan("Taxi receipt").await, camera);
+    let photo = png(&scan("Taxi receipt").await, CAMERA);
     let sky = GrayImage::from_fn(512, 64, |x, _| Luma([u8::try_from(x / 2).unwrap()]));
     let icon = GrayImage::from_pixel(64, 64, Luma([255]));
     for content in [photo.clone(), png(&sky, b""), png(&icon, b"")] {
@@ -132,6 +133,64 @@ async fn content_rules_learn_of_a_page_that_was_pasted_into_a_document() {
         let read =
             extractor(Limits::default()).extract_all(Format::Office, document).await.unwrap();
         assert_eq!((read.text.trim(), read.skipped.is_some()), ("See below", is_page), "{size:?}");
+    }
+}
+
+/// Returns a photographed page in uneven light, and a picture of a wall with a sign on it.
+async fn page_and_sign() -> [GrayImage; 2] {
+    let line = "(The quick brown fox jumps over the lazy dog, and then it walks back home again)' ";
+    let mut pictures = Vec::new();
+    for lines in [12, 1] {
+        let page = pdf(&[&format!("BT /F 5 Tf 7.5 TL 8 98 Td {} ET", line.repeat(lines))], "");
+        let drawn = extractor(Limits::default()).thumbnail(Format::Pdf, page, 640, 1).await;
+        let mut picture = image::load_from_memory(&drawn.unwrap().bytes).unwrap().into_luma8();
+        for (x, _, pixel) in picture.enumerate_pixels_mut() {
+            pixel.0 = [u8::try_from(u32::from(pixel.0[0]) * (640 + x) / 1_400).unwrap()];
+        }
+        pictures.push(picture);
+    }
+    pictures.try_into().unwrap()
+}
+
+#[tokio::test]
+async fn content_rules_learn_of_print_in_a_photo_or_beside_text() {
+    let body = "<document xmlns='http://schemas.openxmlformats.org/wordprocessingml/2006/main'>\
+                <body><p><r><t>See below</t></r></p></body></document>";
+    let extractor = extractor(Limits::default());
+    let hex = |bytes: &[u8]| {
+        let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
+        digits.map(|digit| char::from_digit(digit.into(), 16).unwrap()).collect::<String>()
+    };
+    for (picture, is_print) in page_and_sign().await.into_iter().zip([true, false]) {
+        let photo = png(&picture, CAMERA);
+        let read = extractor.extract_all(Format::Image, photo.clone()).await;
+        let expected = if is_print { Ok(Scans::Unread) } else { Err(ExtractError::NotAScan) };
+        assert_eq!(read.map(|document| document.scans), expected);
+
+        let page = format!(
+            "BT /F 9 Tf (See below) Tj ET 80 0 0 40 9 9 cm BI /W {}/H {}/BPC 8/CS/G/F/AHx ID {}> EI",
+            picture.width(),
+            picture.height(),
+            hex(&picture),
+        );
+        let word = crate::packages::package(&[
+            (" officeDocument word/document.xml", body.as_bytes()),
+            ("word/document.xml image word/media/image1.png", &photo),
+        ]);
+        let rtf = format!(r"{{\rtf1 See below{{\pict\pngblip\picw640 {}}}}}", hex(&photo));
+        for (name, format, file) in [
+            ("PDF", Format::Pdf, pdf(&[&page], "")),
+            ("docx", Format::Office, word),
+            ("RTF", Format::Office, rtf.into_bytes()),
+        ] {
+            let read = extractor.extract_all(format, file.clone()).await.unwrap();
+            assert_eq!(
+                (read.text.trim(), read.skipped.is_some()),
+                ("See below", is_print),
+                "{name}"
+            );
+            assert_eq!(extractor.extract(format, file).await.unwrap().skipped, None, "{name}");
+        }
     }
 }
 
