@@ -17,7 +17,8 @@ async function createTeam(ann: User, bob: User) {
   const retake = { principal_type: 'user', principal_id: bob.id, ace_type: 'allow' };
   return {
     url: `/files/${share.id}/${folder.id}`,
-    turnInheritanceOff: () => ann.api('PUT', `${acl}/inheritance`, { inherit_from_parent: false }),
+    turnInheritanceOff: () =>
+      ann.api('PUT', `${acl}/inheritance?limit_owners=false`, { inherit_from_parent: false }),
     lift: () => bob.api('PUT', `${acl}/inheritance`, { inherit_from_parent: true }),
     retake: () =>
       bob.api('POST', `/permissions/acl/file/${file.id}`, { ...retake, permissions: ['READ'] }),

@@ -340,7 +340,7 @@ async fn set_inheritance(api: &JsonClient, resources: &Resources) {
     let body = json!({"inherit_from_parent": inherits, "copy_inherited": copies && !inherits});
     let path = format!("/permissions/acl/{target}");
     let limits = api.actor().shared.upgrade().level >= feature::OWNER_LIMITS;
-    let query = if limits && api.actor().happens(0.5) { "?limit_owners=true" } else { "" };
+    let query = if limits && api.actor().happens(0.5) { "" } else { "?limit_owners=false" };
     let done = api.change(Method::PUT, &format!("{path}/inheritance{query}"), &body).await;
     if !target.starts_with("share") {
         api.record_write(&done, format!("{path} inherit_from_parent"), json!(inherits));

@@ -78,3 +78,16 @@ async fn a_restriction_names_the_links_inside_and_ends_those_that_are_not_kept()
         visitor.get("/items").await.expect(status);
     }
 }
+
+#[tokio::test]
+async fn a_restriction_through_the_api_limits_the_owners_unless_it_says_otherwise() {
+    let home = tempfile::tempdir().expect("a folder");
+    let server = Start::at(home.path()).ready();
+    let ann = Api::new(&server.url, &server.token(ANN), TIMEOUT);
+    let docs = Content::create(&ann).await.docs;
+    for (query, limits) in [("?limit_owners=false", false), ("", true)] {
+        let path = format!("/permissions/acl/folder/{docs}/inheritance{query}");
+        expect(&ann, 200, "PUT", &path, json!({"inherit_from_parent": false})).await;
+        assert_eq!(get(&ann, &format!("/sharing/folder/{docs}")).await["limits_owners"], limits);
+    }
+}

@@ -27,7 +27,7 @@ use axum::response::{IntoResponse, Response};
 use http::HeaderMap;
 use node_base::{UserId, limits};
 
-use super::permissions::{entry_filter, new_entry, target_in_path, target_of};
+use super::permissions::{OwnerLimitQuery, entry_filter, new_entry, target_in_path, target_of};
 use crate::state::ApiState;
 use crate::{access_export, audit_export, present};
 
@@ -129,7 +129,7 @@ async fn get_user_access(
         body = DetailedAccessPreview)))]
 async fn preview_access(
     State(state): State<ApiState>,
-    Query(query): Query<InheritanceQuery>,
+    Query(query): Query<OwnerLimitQuery>,
     AuthenticatedJson(call, request): AuthenticatedJson<AccessPreviewRequest>,
 ) -> Result<Json<DetailedAccessPreview>, ApiError> {
     if !(1..=CHANGES_MAX).contains(&request.changes.len()) {
@@ -141,7 +141,8 @@ async fn preview_access(
         let message = format!("must be between 1 and {PREVIEW_PAGE_MAX}");
         return Err(ApiError::invalid("body", &["limit"], message));
     }
-    let changes = request.changes.into_iter().map(|wanted| change(wanted, query));
+    let limits_owners = query.limits_owners(&state).await?;
+    let changes = request.changes.into_iter().map(|wanted| change(wanted, limits_owners));
     let changes = changes.collect::<Result<Vec<_>, _>>()?;
     let machine = state.ops.state_machine();
     let preview = state
@@ -181,9 +182,9 @@ fn folder_or_share(field: &str, text: &str) -> Result<Target, ApiError> {
     }
 }
 
-fn change(change: AccessChange, query: InheritanceQuery) -> Result<Change, ApiError> {
+fn change(change: AccessChange, limits_owners: bool) -> Result<Change, ApiError> {
     let target = target_of("body", change.resource_type, &change.resource_id)?;
-    let mut commands = acl_commands(target, &change, query)?;
+    let mut commands = acl_commands(target, &change, limits_owners)?;
     commands.extend(share_commands(target, &change)?);
     match (commands.pop(), change.move_to, commands.is_empty()) {
         (Some(command), None, true) => Ok(Change::Permissions { target, command: command.into() }),
@@ -213,7 +214,7 @@ fn principal(text: &str) -> Result<Principal, ApiError> {
 fn acl_commands(
     target: Target,
     change: &AccessChange,
-    query: InheritanceQuery,
+    limits_owners: bool,
 ) -> Result<Vec<Command>, ApiError> {
     let mut commands = Vec::new();
     if let Some(new) = &change.add_entry {
@@ -226,7 +227,7 @@ fn acl_commands(
     if let Some(set) = change.set_inheritance {
         let (inherit, copy_inherited, keep_caller) =
             (set.inherit_from_parent, set.copy_inherited, set.keep_caller);
-        commands.push(if query.limit_owners && !inherit {
+        commands.push(if limits_owners && !inherit {
             permission::Restrict { target, copy_inherited, keep_caller }.into_command()
         } else {
             permission::SetInheritance { target, inherit, copy_inherited, keep_caller }

@@ -12,6 +12,7 @@ use api_ops::meta::query::permission::{self, EntryView};
 use api_ops::meta::query::{grant, people};
 use api_ops::meta::table::acl::{Effect, Target, Trustee};
 use api_ops::meta::table::item::ItemId;
+use api_ops::meta::table::level;
 use api_ops::meta::table::people::Principal;
 use api_ops::{Call, OpError};
 use api_types::v1::ResourceType;
@@ -22,7 +23,7 @@ use api_types::v1::permissions::{
 };
 use axum::Json;
 use axum::extract::{Path, State};
-use node_base::{AceId, PermissionSet, UserId};
+use node_base::{AceId, PermissionSet, UserId, feature};
 
 use crate::present;
 use crate::state::ApiState;
@@ -357,21 +358,37 @@ async fn remove_acl_entries(
     Ok(Done)
 }
 
+/// [`InheritanceQuery`] as the server reads it: a missing parameter differs from `false`.
+#[derive(Debug, Clone, Copy, serde::Deserialize)]
+pub(super) struct OwnerLimitQuery {
+    limit_owners: Option<bool>,
+}
+
+impl OwnerLimitQuery {
+    pub(super) async fn limits_owners(self, state: &ApiState) -> Result<bool, OpError> {
+        match self.limit_owners {
+            Some(limits) => Ok(limits),
+            None => Ok(state.ops.read_local(level::active).await? >= feature::OWNER_LIMITS),
+        }
+    }
+}
+
 /// Turn permission inheritance on or off
 ///
-/// Turning it off disables the view and download links on the item and inside it.
+/// Turning it off disables the view and download links on the item and inside it. It also ends the
+/// right of the items' owners to manage them.
 #[route(put, path = "/permissions/acl/{resource_type}/{resource_id}/inheritance",
     tag = "permissions", params(InheritanceQuery), request_body = SetInheritance,
     responses((status = 200, description = "The applied setting.", body = SetInheritance)))]
 async fn set_inheritance(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Query(query): Query<InheritanceQuery>,
+    Query(query): Query<OwnerLimitQuery>,
     AuthenticatedJson(call, set): AuthenticatedJson<SetInheritance>,
 ) -> Result<Json<SetInheritance>, ApiError> {
     let target = target_in_path(&kind, &id)?;
     let SetInheritance { inherit_from_parent: inherit, copy_inherited, keep_caller } = set;
-    if query.limit_owners && !inherit {
+    if !inherit && query.limits_owners(&state).await? {
         let command = command::permission::Restrict { target, copy_inherited, keep_caller };
         state.ops.propose(&call, command).await?;
     } else {

@@ -226,9 +226,11 @@ pub struct SetInheritance {
 #[into_params(parameter_in = Query)]
 #[non_exhaustive]
 pub struct InheritanceQuery {
-    /// When inheritance is turned off, or is off already, also end the right of owners to manage
-    /// the item and what inherits from it. The caller keeps that right on items that they can read.
-    /// Turning inheritance on gives it back. Requires that every node is upgraded.
+    /// When inheritance is turned off, or is off already, owners lose the right to manage the item
+    /// and what inherits from it. The caller keeps that right on items that they can read. Turning
+    /// inheritance on gives it back. Without this parameter, that applies from feature level 6.
+    /// With `true`, the request is refused below that level. With `false` in the URL, owners keep
+    /// their right. The Rust client sends only `true`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub limit_owners: bool,
 }

@@ -235,7 +235,7 @@ async function moveIfConfirmed(...request: Parameters<typeof confirmMove>): Prom
   if (!isConfirmed) return [];
   const move = (item: Item) => moveItem(item, place, replaced.get(item.id));
   const moved = await applyToEach(items, move, [[...LISTS, 'folder']]);
-  await keepChosenLinks(links).catch(toastError);
+  await keepChosenLinks(links);
   return moved;
 }
 

@@ -137,3 +137,31 @@ fn a_disabled_users_link_is_left_behind_until_they_are_enabled() {
     site.import_cleanly("old", &records, &[]);
     assert!(site.link_shows(TOKEN, "guide.txt"));
 }
+
+#[test]
+fn a_later_restriction_disables_the_links_that_users_have_created_inside_it() {
+    let (site, mut records) = (Site::start(Vec::new()), site_with_docs());
+    records.pop();
+    records.push(link("guide.txt", "ann"));
+    site.import_cleanly("old", &records, &[]);
+    let ann = Client::new(&site.server, "ann@example.org");
+    let create = |path: &str| ann.json(&["link", "create", &format!("Web:/{path}")]);
+    let links = ["Site", "Site/Docs", "Site/Docs/guide.txt"].map(create);
+    let path = |link: &Value| format!("/external/links/{}", text(&link["id"]));
+    let statuses = || links.each_ref().map(|link| text(&site.admin.get(&path(link))["status"]));
+    site.import_cleanly("old", &records, &[]);
+    assert_eq!(statuses(), ["active"; 3]);
+
+    records.retain(|it| it["type"] != "access" || it["item"] != "Docs");
+    records.push(json!({"type": "rule", "item": "Docs", "user": "bob", "deny": ALL}));
+    records.push(json!({"type": "access", "item": "Docs", "users": {"ann": ALL}}));
+    site.import_cleanly("old", &records, &[]);
+    assert_eq!(statuses(), ["active", "disabled", "disabled"]);
+    assert_eq!(site.lost().len(), 2, "{}", site.report());
+    let imported = site.admin.get("/external/links?status=active")["links"].take();
+    assert_eq!(imported.as_array().expect("a list").len(), 2, "{imported}");
+
+    ann.run(&["link", "enable", &text(&links[1]["id"])]);
+    site.import_cleanly("old", &records, &[]);
+    assert_eq!(statuses(), ["active", "active", "disabled"]);
+}

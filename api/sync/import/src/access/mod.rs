@@ -8,6 +8,7 @@
 
 mod acl;
 pub(crate) mod compare;
+mod enclosed_links;
 mod guards;
 mod links;
 mod places;
@@ -164,6 +165,7 @@ pub(crate) async fn narrow(pass: &Pass) -> Result<(), Failure> {
     }
     let mut items = Items::load(pass)?;
     Box::pin(resharing::narrow(pass, &items.source)).await?;
+    Box::pin(enclosed_links::disable(pass, &items.source)).await?;
     let mut changes = groups::member_changes(pass)?;
     if !items.open.is_empty() {
         let mut guards = Guards::for_new_items(pass, &items.source)?;

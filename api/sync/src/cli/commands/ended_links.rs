@@ -35,17 +35,21 @@ impl EndedLinks {
         }
     }
 
-    /// Call it after the change has succeeded.
+    /// Call it after the change has succeeded. A link that cannot be kept does not stop the others.
     pub(super) async fn settle(self, cli: &Cli, client: &Client) -> Result<(), Failure> {
+        let mut failure = None;
         for EndedLink { link, can_keep, .. } in &self.known {
+            let disabled =
+                format!("disabled the {link}; to keep it: scaidrive link enable {}", link.id);
             cli.output.message(&match (*can_keep, self.keeps) {
-                (true, true) => {
-                    Box::pin(client.update_link(&link.id, &enabling())).await?;
-                    format!("kept the {link}")
-                }
-                (true, false) => {
-                    format!("disabled the {link}; to keep it: scaidrive link enable {}", link.id)
-                }
+                (true, true) => match Box::pin(client.update_link(&link.id, &enabling())).await {
+                    Ok(_) => format!("kept the {link}"),
+                    Err(error) => {
+                        failure.get_or_insert(error);
+                        disabled
+                    }
+                },
+                (true, false) => disabled,
                 (false, _) => format!("disabled the {link}; its creator can enable it again"),
             });
         }
@@ -53,7 +57,8 @@ impl EndedLinks {
         if others > 0 {
             cli.output.message(&format!("links of other users that were disabled: {others}"));
         }
-        Ok(())
+        let hint = "the change was made, but the links that are named above are disabled";
+        failure.map_or(Ok(()), |error| Err(Failure::from(error).hint(hint)))
     }
 }
 
