@@ -168,7 +168,8 @@ async fn content_rules_learn_of_print_in_a_photo_or_beside_text() {
         assert_eq!(read.map(|document| document.scans), expected);
 
         let page = format!(
-            "BT /F 9 Tf (See below) Tj ET 80 0 0 40 9 9 cm BI /W {}/H {}/BPC 8/CS/G/F/AHx ID {}> EI",
+            "BT /F 9 Tf (See below) Tj ET 80 0 0 40 9 9 cm \
+             BI /W {}/H {}/BPC 8/CS/G/F/AHx ID {}> EI",
             picture.width(),
             picture.height(),
             hex(&picture),
