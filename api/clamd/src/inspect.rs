@@ -8,6 +8,7 @@
 use flate2::{Decompress, FlushDecompress, Status};
 
 use crate::probe::crc32;
+use crate::seven_zip::{self, Tail};
 
 /// No `clamd` scans a larger file.
 const ENTRY_BYTES_MAX: u64 = i32::MAX as u64;
@@ -36,11 +37,13 @@ const UNSUPPORTED_STARTS: [&[u8]; 9] = [
     b"!<arch>\ndebian-binary",
     b"\xed\xab\xee\xdb",
 ];
-const SEVEN_ZIP: &[u8] = b"7z\xbc\xaf\x27\x1c";
+const XZ: &[u8] = b"\xfd7zXZ\0";
+/// The most 7z archives in one layer that contain each other.
+const OPEN_TAILS_MAX: usize = 4;
 /// How the compressed formats start that only `clamd` unpacks: 7z, xz, Cabinet, XAR, ARJ, ALZip and
 /// EGG. Those of bzip2 and LHA have no fixed start.
 const OPAQUE_STARTS: [&[u8]; 7] =
-    [SEVEN_ZIP, b"\xfd7zXZ\0", b"MSCF\0\0\0\0", b"xar!\0", b"\x60\xea", b"ALZ\x01", b"EGGA\0"];
+    [seven_zip::SIGNATURE, XZ, b"MSCF\0\0\0\0", b"xar!\0", b"\x60\xea", b"ALZ\x01", b"EGGA\0"];
 
 /// What a file holds, at any depth.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -82,6 +85,10 @@ impl Inspector {
 struct Layer {
     depth: usize,
     is_pdf: bool,
+    /// Where the current file starts, if it is compressed with bzip2.
+    bzip2_start: Option<u64>,
+    /// The 7z archives whose ends are still to come.
+    tails: Vec<Tail>,
     /// The bytes that are not examined yet, and their offset in the layer.
     pending: Vec<u8>,
     offset: u64,
@@ -112,6 +119,7 @@ impl Layer {
         if let Some(mut cut_off) = self.unpacking.take() {
             cut_off.inner.finish(findings);
         }
+        findings.has_unsupported |= self.tails.drain(..).any(|tail| !tail.is_readable());
         findings.has_unsupported |= self.unsized_entries > self.listed_entries;
     }
 
@@ -135,6 +143,10 @@ impl Layer {
             }
         }
         let examined = if findings.is_too_large { pending.len() } else { at };
+        self.tails.iter_mut().for_each(|tail| tail.read(self.offset, &pending[..examined]));
+        for tail in self.tails.extract_if(.., |tail| tail.end() <= self.offset + examined as u64) {
+            findings.has_unsupported |= !tail.is_readable();
+        }
         pending.drain(..examined);
         (self.pending, self.offset) = (pending, self.offset + examined as u64);
     }
@@ -145,7 +157,7 @@ impl Layer {
         let ahead = starts.filter(|start| *start > offset).map(|start| start - offset);
         let end = ahead.fold(bytes.len() as u64, u64::min) as usize;
         let mut at = 1;
-        while at < end && !matches!(bytes[at], b'P' | b'R' | b'u' | b'E') {
+        while at < end && !matches!(bytes[at], b'P' | b'R' | b'u' | b'E' | b'B') {
             at += 1;
         }
         at
@@ -166,7 +178,15 @@ impl Layer {
         }
         self.file_start = u64::MAX;
         findings.has_unsupported |= UNSUPPORTED_STARTS.iter().any(|start| bytes.starts_with(start));
-        findings.may_be_encrypted |= bytes.starts_with(SEVEN_ZIP);
+        if bytes.starts_with(seven_zip::SIGNATURE) {
+            findings.may_be_encrypted = true;
+            let open = self.tails.iter().filter(|tail| tail.end() > offset).count();
+            let tail = Tail::new(offset, bytes).filter(|_| open < OPEN_TAILS_MAX);
+            findings.has_unsupported |= tail.is_none();
+            self.tails.extend(tail);
+        }
+        findings.has_unsupported |= has_unknown_xz_filter(bytes);
+        self.bzip2_start = is_bzip2(bytes).then_some(offset);
         findings.has_opaque |= is_opaque(bytes);
         self.is_pdf = bytes.starts_with(b"%PDF-");
         bytes.starts_with(b"\x1f\x8b\x08").then(|| Decompress::new_gzip(15))
@@ -182,6 +202,10 @@ impl Layer {
             // `clamd` does not find a central directory whose offset is in a ZIP64 field.
             [b'P', b'K', 5, 6, ..] if bytes.get(16..20) == Some(&ZIP64) => self.listed_entries = 0,
             [b'R', b'a', b'r', b'!', 0x1a, 7, header @ ..] => findings.has_rar |= is_rar(header),
+            // `clamd` reads only the first of several streams, which `pbzip2` writes.
+            [b'B', ..] if self.bzip2_start.is_some_and(|start| start != offset) => {
+                findings.has_unsupported |= is_bzip2(bytes);
+            }
             [b'E', ..] => {
                 findings.may_be_encrypted |= bytes.starts_with(OFFICE_ENCRYPTION)
                     || (self.is_pdf && bytes.starts_with(b"Encrypt"));
@@ -251,9 +275,24 @@ impl Unpacking {
     }
 }
 
+fn is_bzip2(start: &[u8]) -> bool {
+    matches!(start, [b'B', b'Z', b'h', b'1'..=b'9', rest @ ..] if rest.starts_with(b"1AY&SY"))
+}
+
+/// Returns whether the first block of an xz file has the filter for ARM64 or RISC-V.
+fn has_unknown_xz_filter(start: &[u8]) -> bool {
+    let Some([1..=255, flags, rest @ ..]) = start.get(12..).filter(|_| start.starts_with(XZ))
+    else {
+        return false;
+    };
+    // Up to two sizes come first. The last byte of each number is below 128.
+    let sizes = (flags >> 6).count_ones() as usize;
+    matches!(rest.iter().filter(|byte| **byte < 128).nth(sizes), Some(0x0a | 0x0b))
+}
+
 fn is_opaque(start: &[u8]) -> bool {
     OPAQUE_STARTS.iter().any(|it| start.starts_with(it))
-        || matches!(start, [b'B', b'Z', b'h', b'1'..=b'9', b'1', b'A', b'Y', ..])
+        || is_bzip2(start)
         || matches!(start, [_, _, b'-', b'l', b'h', b'0'..=b'7', b'-', ..])
 }
 
@@ -335,8 +374,10 @@ mod tests {
             ("a self-extractor", [b"MZ program", &rar5[..]].concat(), "rar"),
             ("Zstandard", ZSTD.to_vec(), "unsupported"),
             ("a Debian package", b"!<arch>\ndebian-binary   0".to_vec(), "unsupported"),
-            ("xz", b"\xfd7zXZ\0 and so on".to_vec(), "opaque"),
+            ("xz", b"\xfd7zXZ\0 flags\x02\xc0\x0a\x0a\x21".to_vec(), "opaque"),
             ("bzip2", b"BZh91AY&SY and so on".to_vec(), "opaque"),
+            ("two bzip2 streams", b"BZh91AY&SY one BZh91AY&SY".to_vec(), "unsupported, opaque"),
+            ("xz for ARM64", b"\xfd7zXZ\0 flags\x02\x01\x0a\0".to_vec(), "unsupported, opaque"),
             ("LZMA in ZIP", zip(0, 14, b"text"), "unsupported"),
             ("ZIP64", zip64, "unsupported"),
             ("no central directory", zip(8, 8, b"text"), "unsupported"),
@@ -349,6 +390,61 @@ mod tests {
             check(name, &gzip(&[&tar_start(1)[..512], &bytes].concat()), expected);
         }
         check("260 levels", &nested_archive(), "too large");
+    }
+
+    /// 7-Zip wrote these archives. The first and the third have a compressed header.
+    const SEVEN_ZIP_FILES: [(&str, &str, &str); 4] = [
+        (
+            "LZMA2",
+            "377abcaf271c0004d5d6dfecd9000000000000002100000000000000f28643690100057465787420\
+                 30000100057465787420310001000574657874203800010006746578742032370001000674657874\
+                 20363400010007746578742031323500010007746578742032313600010007746578742033343300\
+                 0100077465787420353132000000813307af189100534e4269882627c023a5f20bf24de35594a68c\
+                 9e86207d01f7a27f99bd8894c9c294f7943c8ebfaf12389fcde803a6ad485bab6c9a7412ad1e1191\
+                 55f8d9a48a55715c9c754761378ba24c0b0b334d7621bdeb12aff3d7b78059000d25cc9027401864\
+                 f40d1695359335800017066401097500070b01000123030101055d001000000c80ee0a01729bfaa0\
+                 0000",
+            "maybe encrypted, opaque",
+        ),
+        (
+            "BCJ2",
+            "377abcaf271c00046be0b87519000000000000005e000000000000003ce2a19a0100057465787420\
+                 30000000000000000000000000000000000104060004090a05050500070b01000423030101056c00\
+                 10000023030101056c0010000021210100140303011b0401050004010302020601000c0000060600\
+                 080a01b84a8d3e00000501190100110d00660069006c006500300000000000",
+            "maybe encrypted, opaque",
+        ),
+        (
+            "bzip2",
+            "377abcaf271c0004a28ab8fb72000000000000002000000000000000a3f9ff46425a683931415926\
+                 5359fabea8c600000419804000600002000440200030c004a68f489085169e2ee48a70a121f57d51\
+                 8c0000813307ae0fd10ff6b8a090a07243d4b1e281a130762d203d047e4003dadc962bdde34af04e\
+                 c86d134657f1d562ac96bd52e2c9e8bb1057008d2fbf50b2f80017063101094100070b0100012303\
+                 0101055d001000000c4a0a01cfe7bbdf0000",
+            "unsupported, maybe encrypted, opaque",
+        ),
+        (
+            "ARM64",
+            "377abcaf271c00049d582ddb0a000000000000003e000000000000000517ee0f0100057465787420\
+                 30000104060001090a00070b01000221210100010a01000c060600080a01b84a8d3e000005011907\
+                 00000000000000110d00660069006c006500300000000000",
+            "unsupported, maybe encrypted, opaque",
+        ),
+    ];
+
+    fn from_hex(text: &str) -> Vec<u8> {
+        let byte = |at: usize| u8::from_str_radix(&text[at..at + 2], 16).unwrap();
+        (0..text.len()).step_by(2).map(byte).collect()
+    }
+
+    #[test]
+    fn a_7z_archive_is_unsupported_only_for_its_methods_or_a_missing_end() {
+        for (name, text, expected) in SEVEN_ZIP_FILES {
+            let bytes = from_hex(text);
+            check(name, &bytes, expected);
+            check(name, &[zip(0, 0, &bytes), zip(0, 8, &bytes)].concat(), expected);
+            check(name, &bytes[..40], "unsupported, maybe encrypted, opaque");
+        }
     }
 
     #[test]
@@ -372,6 +468,16 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn a_damaged_7z_archive_is_still_noticed(damage in vec(any::<(usize, u8)>(), 1..4)) {
+            let mut damaged = from_hex(SEVEN_ZIP_FILES[0].1);
+            for (at, byte) in damage {
+                let at = 6 + at % (damaged.len() - 6);
+                damaged[at] = byte;
+            }
+            prop_assert!(inspect(&damaged, 100).has_opaque);
+        }
+
         #[test]
         fn a_damaged_archive_hides_no_archive_before_it(
             damage in vec(any::<(usize, u8)>(), 0..4),

@@ -7,8 +7,10 @@
 mod address;
 mod exchange;
 mod inspect;
+mod lzma;
 mod probe;
 mod reply;
+mod seven_zip;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
