@@ -39,6 +39,16 @@ fn is_linked(site: &Site, path: &str) -> bool {
     notices.contains("Anyone with the link can open this.")
 }
 
+/// Enables the links of Alice that a restriction has disabled, and returns their number.
+fn keep_links(site: &Site) -> usize {
+    let (_, listed) = site.send_as(0, "GET", "/external/links?status=disabled", Value::Null);
+    let links = listed["links"].as_array().expect("a list");
+    for link in links {
+        site.client(0).run(&["link", "enable", link["id"].as_str().expect("an id")]);
+    }
+    links.len()
+}
+
 #[test]
 fn a_folder_that_loses_readers_reveals_no_restricted_file_needs_root() {
     for deletes_user in [true, false] {
@@ -60,8 +70,9 @@ fn a_folder_that_loses_readers_reveals_no_restricted_file_needs_root() {
             put_unix(&site.samba, "Deal", "alice", 0o770);
             put_unix(&site.samba, files[0], "alice", 0o770);
         }
-        for _ in 0..2 {
+        for disabled in [usize::from(!deletes_user), 0] {
             site.sync();
+            assert_eq!(keep_links(&site), disabled, "{deletes_user}");
             assert_eq!(shown(), [true, false], "{deletes_user}");
         }
         if !deletes_user {
@@ -97,6 +108,7 @@ fn a_private_file_stays_private_if_its_folder_loses_readers_while_it_is_deleted_
         }
         put_unix(&site.samba, "Deal", "alice", 0o770);
         site.sync();
+        assert_eq!(keep_links(&site), usize::from(has_link));
         for route in &routes {
             assert_eq!(site.send_as(0, "PATCH", route, json!({ "is_deleted": false })).0, 200);
         }
