@@ -300,6 +300,14 @@ async fn photographed(user: &User, share: &str, lines: usize) -> Vec<u8> {
     [&picture[..2], b"\xff\xe1", &length, exif, &picture[2..]].concat()
 }
 
+fn heic(folder: &Path, jpeg: &[u8]) -> Vec<u8> {
+    std::fs::write(folder.join("a.jpg"), jpeg).expect("the folder is writable");
+    let mut encoder = std::process::Command::new("heif-enc");
+    let ran = tests::Ran::of(encoder.args(["a.jpg", "-o", "a.heic"]).current_dir(folder));
+    assert_eq!(ran.code, Some(0), "{ran:?}");
+    std::fs::read(folder.join("a.heic")).expect("a picture")
+}
+
 #[tokio::test]
 async fn a_photographed_document_waits_for_ocr_and_unread_formats_need_a_confirmation() {
     let home = tempfile::tempdir().expect("a temporary folder");
@@ -309,9 +317,12 @@ async fn a_photographed_document_waits_for_ocr_and_unread_formats_need_a_confirm
     let token = link_share(&admin, &share).await;
     let page = photographed(&admin, &share, 8).await;
     let binary = |start: &[u8]| [start, &crate::random_bytes(4_000)].concat();
+    let sign = photographed(&admin, &share, 1).await;
     for (name, content) in [
+        ("page.heic", heic(home.path(), &page)),
+        ("sign.heic", heic(home.path(), &sign)),
         ("page.jpg", page),
-        ("sign.jpg", photographed(&admin, &share, 1).await),
+        ("sign.jpg", sign),
         ("a.7z", binary(b"7z\xbc\xaf\x27\x1c\0\x04")),
         ("a.rar", binary(b"Rar!\x1a\x07\0")),
         ("long.txt", [b"words\n".repeat(3 << 20), b"harvest".to_vec()].concat()),
@@ -323,8 +334,10 @@ async fn a_photographed_document_waits_for_ocr_and_unread_formats_need_a_confirm
         while refusal(&admin, &token, "page.jpg").await == "content_check_pending" {}
         assert_eq!(refusal(&admin, &token, "page.jpg").await, expected);
     }
-    assert_eq!(refusal(&admin, &token, "sign.jpg").await, Value::Null);
-    for name in ["a.7z", "a.rar", "long.txt"] {
+    for name in ["sign.jpg", "sign.heic"] {
+        assert_eq!(refusal(&admin, &token, name).await, Value::Null, "{name}");
+    }
+    for name in ["page.heic", "a.7z", "a.rar", "long.txt"] {
         assert_eq!(refusal(&admin, &token, name).await, "content_unchecked", "{name}");
     }
 }

@@ -43,9 +43,9 @@ const REOPEN_MAX: Duration = Duration::from_secs(60);
 struct Service {
     shared: Arc<Shared>,
     thumbnails: Thumbnails,
-    media: MediaThumbnails,
-    conversions: Conversions,
-    /// The content rules hold it weakly, because it owns the `Ops` that own them.
+    media: Arc<MediaThumbnails>,
+    conversions: Arc<Conversions>,
+    /// The content rules hold these three weakly, because they own the `Ops` that own them.
     _urgent_ocr: Arc<UrgentOcr>,
     /// `None` if search is turned off.
     engine: Option<watch::Receiver<Option<Arc<Engine>>>>,
@@ -71,7 +71,19 @@ pub fn start(parts: SearchParts) -> Arc<dyn Search> {
     });
     let Contents { extractor, extractions, .. } = contents.clone();
     let urgent_ocr = UrgentOcr::new(Arc::clone(&shared));
-    let source = ExtractedText { extractor, extractions, ocr: Arc::downgrade(&urgent_ocr) };
+    let conversions = Arc::new(Conversions::new(
+        contents.clone(),
+        settings.libreoffice,
+        settings.libreoffice_dir,
+    ));
+    let media = Arc::new(MediaThumbnails::new(contents.clone()));
+    let source = ExtractedText {
+        extractor,
+        extractions,
+        ocr: Arc::downgrade(&urgent_ocr),
+        media: Arc::downgrade(&media),
+        conversions: Arc::downgrade(&conversions),
+    };
     ops.content_rules().install_text_source(Box::new(source));
     let engine = settings.enabled.then(|| {
         let (sender, receiver) = watch::channel(None);
@@ -90,9 +102,6 @@ pub fn start(parts: SearchParts) -> Arc<dyn Search> {
             }
         });
     }
-    let conversions =
-        Conversions::new(contents.clone(), settings.libreoffice, settings.libreoffice_dir);
-    let media = MediaThumbnails::new(contents.clone());
     let thumbnails = Thumbnails::new(contents);
     Arc::new(Service { shared, media, conversions, thumbnails, _urgent_ocr: urgent_ocr, engine })
 }

@@ -12,22 +12,29 @@ use api_ops::meta::table::derived::DerivedResult;
 use api_ops::{OpError, Ops};
 use api_search::{Cause, SearchError};
 use api_search_extract::{
-    DETECTION_BYTES, Document, ExtractError, Extractor, Format, Scans, detect_format, is_recording,
+    DETECTION_BYTES, Document, ExtractError, Extractor, Format, MediaTool, Scans, detect_format,
+    is_heif, is_recording, thumbnail_shows_print,
 };
 use futures_util::future::BoxFuture;
 use node_base::{FileId, TenantId};
 
 use crate::content::{Contents, FileContent, Outcome, outcome, stamp};
+use crate::conversions::Conversions;
+use crate::media::MediaThumbnails;
 use crate::text_record::gap;
 use crate::urgent_ocr::{OcrProgress, UrgentOcr};
 
 /// A line of this many Base64 characters is part of an encoded attachment.
 const BASE64_LINE_MIN: usize = 60;
+/// The longer edge of the copy in which a HEIF picture is searched for print. Previews use it too.
+const HEIF_SIZE: u32 = 1_600;
 
 pub(crate) struct ExtractedText {
     pub(crate) extractor: Extractor,
     pub(crate) extractions: Arc<AtomicU64>,
     pub(crate) ocr: Weak<UrgentOcr>,
+    pub(crate) media: Weak<MediaThumbnails>,
+    pub(crate) conversions: Weak<Conversions>,
 }
 
 impl TextSource for ExtractedText {
@@ -47,7 +54,8 @@ impl TextSource for ExtractedText {
                 extractions: Arc::clone(&self.extractions),
             };
             let ocr = self.ocr.upgrade().ok_or(OpError::unavailable())?;
-            let reader = VersionReader { contents: &contents, ocr: &ocr, file, numbered };
+            let reader =
+                VersionReader { source: self, contents: &contents, ocr: &ocr, file, numbered };
             Box::pin(reader.read_all()).await.map_err(|error| match error {
                 SearchError::Op(error) => error,
                 error => OpError::Unreadable(Box::new(error)),
@@ -69,6 +77,7 @@ impl TextSource for ExtractedText {
 }
 
 struct VersionReader<'a> {
+    source: &'a ExtractedText,
     contents: &'a Contents,
     ocr: &'a Arc<UrgentOcr>,
     file: (TenantId, FileId),
@@ -158,18 +167,37 @@ impl VersionReader<'_> {
         Ok(None)
     }
 
-    /// Returns the format, and whether the file is a recording or blank.
+    /// Returns the format, and whether the file is blank, or a recording without print.
     async fn detect(&self) -> Result<(Format, bool), SearchError> {
         let (ops, mut start) = (&self.contents.ops, self.numbered.clone());
         start.version.size = start.version.size.min(DETECTION_BYTES);
         let content = locate(ops, self.file, &start, Format::Text).await?;
         let bytes = self.contents.read(&content).await?.unwrap_or_default();
         let is_whole = bytes.len() as u64 == self.numbered.version.size;
+        let has_print = is_heif(&bytes) && Box::pin(self.heif_shows_print()).await?;
         let detect = move || {
             let is_blank = is_whole && bytes.trim_ascii().is_empty();
-            (detect_format(&bytes), is_blank || is_recording(&bytes))
+            (detect_format(&bytes), is_blank || is_recording(&bytes) && !has_print)
         };
         Ok(ops.world.blocking(detect).await)
+    }
+
+    /// Without a decoder, nothing tells such a picture from any other photo.
+    async fn heif_shows_print(&self) -> Result<bool, SearchError> {
+        let Self { source, contents, file, numbered, .. } = *self;
+        let parts = source.media.upgrade().zip(source.conversions.upgrade());
+        let (media, conversions) = parts.ok_or(OpError::unavailable())?;
+        let content = locate(&contents.ops, file, numbered, Format::Image).await?;
+        let input = (MediaTool::HeifConvert, numbered.version.clone());
+        match Box::pin(media.load_or_render(&conversions, &content, &input, HEIF_SIZE)).await {
+            Ok(Ok(copy)) => {
+                Ok(contents.ops.world.blocking(move || thumbnail_shows_print(&copy.bytes)).await)
+            }
+            Ok(Err(_)) | Err(SearchError::MissingTool(_) | SearchError::NoThumbnail(_)) => {
+                Ok(false)
+            }
+            Err(error) => Err(error),
+        }
     }
 
     /// Tells a scanned or photographed document from other pictures.

@@ -35,7 +35,10 @@ pub use format::Format;
 pub use libreoffice::LibreOffice;
 pub use media::{MediaDecoder, MediaFile, MediaTool};
 pub use ocr::{OcrOptions, Tesseract};
-pub use parse::{DETECTION_BYTES, detect_format, extract_inline, extract_unconfined, is_recording};
+pub use parse::{
+    DETECTION_BYTES, detect_format, extract_inline, extract_unconfined, is_heif, is_recording,
+    thumbnail_shows_print,
+};
 pub use pool::{Extractor, Limits, WORKER_COMMAND};
 pub use preview::PREVIEW_VERSION;
 pub use scratch::{is_mounted_noexec, remove_abandoned_conversions};

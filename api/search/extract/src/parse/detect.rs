@@ -80,6 +80,11 @@ pub fn is_recording(start: &[u8]) -> bool {
         && nested::is_binary(start)
 }
 
+/// Returns whether a file with this start is a HEIC or AVIF picture.
+pub fn is_heif(start: &[u8]) -> bool {
+    matches!(start.get(4..12), Some(b"ftypheic" | b"ftypheix" | b"ftypmif1" | b"ftypavif"))
+}
+
 fn is_message(text: &str) -> bool {
     let is_header = |line: &&str| {
         line.starts_with([' ', '\t'])

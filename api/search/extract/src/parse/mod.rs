@@ -38,8 +38,9 @@ use crate::error::ExtractError;
 use crate::format::Format;
 
 use archive::Archive;
-pub use detect::{DETECTION_BYTES, detect_format, is_recording};
+pub use detect::{DETECTION_BYTES, detect_format, is_heif, is_recording};
 pub(crate) use nested::read_nested;
+pub use print::thumbnail_shows_print;
 
 /// The largest file that is read without a worker process.
 const INLINE_BYTES_MAX: usize = 256 << 10;

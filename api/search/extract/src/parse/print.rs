@@ -78,6 +78,12 @@ pub(super) fn note_unread(out: &mut DocumentBuilder) {
     out.skip(ExtractError::Limit("a picture in the document shows text".to_owned()));
 }
 
+/// Returns whether a picture shows print. It runs in the calling process, so use it only for a
+/// thumbnail that an [`Extractor`](crate::Extractor) has made.
+pub fn thumbnail_shows_print(thumbnail: &[u8]) -> bool {
+    decode(thumbnail).is_some_and(|it| shows_print(&it))
+}
+
 /// For content rules, marks a document as incomplete if this picture in it shows print.
 pub(super) fn note_picture(content: &[u8], out: &mut DocumentBuilder) {
     if out.coverage == Coverage::All && decode(content).is_some_and(|it| shows_print(&it)) {
