@@ -11,7 +11,7 @@ use raft_schema::table::acl::Target;
 use raft_schema::table::item::ItemId;
 use raft_schema::table::lock::{LockOrigin, LockScope};
 
-use super::{Scene, folder, with};
+use super::{HOUR, Scene, folder, with};
 
 /// Eve and Gus are guests on `plans`.
 fn shared(level: u32) -> (Scene, [UserId; 2]) {
@@ -20,6 +20,8 @@ fn shared(level: u32) -> (Scene, [UserId; 2]) {
     for guest in guests {
         scene.run(scene.ann, with(folder(scene.plans), guest, Role::Contributor, None)).unwrap();
     }
+    // A guest's history starts after its grant.
+    scene.tree.fixture.pass(HOUR);
     (scene, guests)
 }
 
