@@ -132,7 +132,9 @@ impl OpenBackup {
         while let Some(rows) = reader.next_rows(&mut cursor).await? {
             file.index(rows);
         }
-        let chunks = ChunkSource { world: world.clone(), snapshot: None, legacy: Some(folder) };
+        let repository = source.repository(world).await?;
+        let chunks =
+            ChunkSource { world: world.clone(), repository, snapshot: None, legacy: Some(folder) };
         Ok(Self { summary: reader.summary, tables: BackupTables::local(Box::new(file)), chunks })
     }
 
@@ -146,7 +148,13 @@ impl OpenBackup {
         if tables.query(level::active).await.is_ok_and(|level| level > LEVELS.newest) {
             return Err(BackupError::Newer { path: source.folder.clone() });
         }
-        let chunks = ChunkSource { world: world.clone(), snapshot: Some(snapshot), legacy: None };
+        let repository = source.repository(world).await?;
+        let chunks = ChunkSource {
+            world: world.clone(),
+            repository,
+            snapshot: Some(snapshot),
+            legacy: None,
+        };
         Ok(Self { summary, tables, chunks })
     }
 }
