@@ -103,7 +103,7 @@ pub(crate) fn require_mounted(folder: &Path) -> Result<(), Failure> {
 }
 
 /// Records the mount point of a directory that is in use. A user without a home has only fstab.
-#[expect(clippy::disallowed_methods, reason = "the file is outside the node's drives")]
+#[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "it is on no drive")]
 pub(crate) fn remember(folder: &Path) {
     let mounted = read_table(Path::new(MOUNTED)).unwrap_or_default();
     let mount = mount_of(&mounted, &resolve(folder)).filter(|mount| mount.is_drive);
