@@ -276,7 +276,7 @@ fn an_expired_token_finishes_its_session_and_reads_nothing() {
     let clock = tempfile::NamedTempFile::new().expect("a file");
     let set_clock = |time: &str| fs::write(clock.path(), time).expect("written");
     set_clock("+0");
-    let office = Office::start_with(|start| start_with_clock_file(start, clock.path()));
+    let mut office = Office::start_with(|start| start_with_clock_file(start, clock.path()));
     let (_, mut locked) = office.open(Product::Collabora, "locked.odt");
     let (_, mut unlocked) = office.open(Product::OnlyOffice, "unlocked.odt");
     let document = locked.document.clone();
@@ -294,14 +294,17 @@ fn an_expired_token_finishes_its_session_and_reads_nothing() {
     document.put("guessed", "forged", &[]).expect(409);
     document.operate("UNLOCK", LOCK).expect(200);
     document.operate("LOCK", LOCK).expect(409);
-    assert_eq!(office.team.content("locked.odt"), "late");
-
     assert_eq!(unlocked.save("last", true), Reaction::Done);
-    office.check_kept("unlocked.odt", "last");
-    assert_eq!(office.team.content("unlocked.odt"), "first");
     set_clock("+8d");
     wait("the grace ends", || document.operate("UNLOCK", LOCK).status == 401);
     document.put(LOCK, "too late", &[]).expect(401);
+
+    // The users' own tokens have expired too.
+    [office.team.ann, office.team.bob, office.cleo] = ["ann", "bob", "cleo"]
+        .map(|name| Client::new(&office.server, &format!("{name}@example.com")));
+    assert_eq!(office.team.content("locked.odt"), "late");
+    assert_eq!(office.team.content("unlocked.odt"), "first");
+    office.check_kept("unlocked.odt", "last");
 }
 
 #[test]
