@@ -254,7 +254,7 @@ fn a_user_who_may_not_delete_a_file_saves_it_but_does_not_rename_it() {
         dav("PUT", "~WRD0001.tmp", content);
         dav("MOVE", "a.txt", "a.txt~");
         if is_interrupted {
-            assert_eq!(site.sync()["status"], "succeeded");
+            assert_run(&site.sync(), "succeeded", &[("moved", 0)]);
             assert_eq!(owner.read("Public/a.txt").unwrap(), b"second");
         }
         dav("MOVE", "~WRD0001.tmp", "a.txt");
