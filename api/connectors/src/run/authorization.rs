@@ -39,6 +39,8 @@ pub(super) struct Approvals {
     pub(super) limited: BTreeSet<ItemId>,
     /// The ACLs that those rights came from, by path at the source.
     pub(super) acls: BTreeMap<String, Acl>,
+    /// The documents that a save has set aside in the share, with their paths at the source.
+    pub(super) set_aside: BTreeMap<ItemId, String>,
 }
 
 impl Approvals {
@@ -426,6 +428,11 @@ impl Pass<'_> {
         let Some((_, record)) = record.filter(|_| change.action == Action::Move) else {
             return Ok(false);
         };
+        let is_in_place = split(change.path).0 == split(change.recorded).0
+            && self.entry(change.recorded).is_ok_and(|it| stamp(&it).id == record.source.id);
+        if !is_in_place {
+            return Ok(false);
+        }
         let Ok(name) = Name::new(&record.name, NamePolicy::Any) else { return Ok(false) };
         let name: String = name.key(NamePolicy::Portable).into();
         let key = (self.run.view.tenant, self.folder_target(record.parent), name);
@@ -472,6 +479,8 @@ impl Pass<'_> {
                 Err(failure) => Err(failure),
                 Ok(_) if self.is_set_aside(change).await? => {
                     stuck.insert(id_text(change.item));
+                    let recorded = change.recorded.to_owned();
+                    lock(&self.run.approvals).set_aside.insert(change.item, recorded);
                     continue;
                 }
                 Ok(_) if !is_conclusive => Err(Failure::Path(UNCERTAIN.to_owned())),

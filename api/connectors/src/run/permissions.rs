@@ -300,6 +300,7 @@ impl Pass<'_> {
             permissions.read_all();
             found.extend(self.find_differences(permissions).await?);
         }
+        found.extend(Box::pin(self.compare_set_aside(permissions)).await?);
         // Items stop inheriting before their folders change. All others change after their folders,
         // or a link would take an item of a tightened tree for a restricted one.
         found.sort_by_cached_key(|(path, acl)| {
@@ -355,6 +356,32 @@ impl Pass<'_> {
                 .await?;
         }
         Ok(std::mem::take(&mut *lock(&found)))
+    }
+
+    /// Returns the changed ACLs of the documents that have another name in the share during a save.
+    async fn compare_set_aside(
+        &self,
+        permissions: &Permissions,
+    ) -> Result<Vec<(String, ImportedAcl)>, Stop> {
+        let (documents, mut found) = (lock(&self.run.approvals).set_aside.clone(), Vec::new());
+        for (id, source) in documents {
+            let Some((path, item)) = self.snapshot.items.iter().find(|(_, it)| it.id == id) else {
+                continue;
+            };
+            let wanted = match self.entry(&source) {
+                Ok(entry) => {
+                    match Box::pin(self.run.effective_acl(permissions, &source, &entry)).await {
+                        Ok(acl) => self.wanted(permissions, path, &entry, acl),
+                        Err(failure) => self.run.message(failure).map(|_| CLOSED)?,
+                    }
+                }
+                Err(_) => CLOSED,
+            };
+            if stored::own_acl(item).unwrap_or(INHERITED) != wanted {
+                found.push((path.clone(), wanted));
+            }
+        }
+        Ok(found)
     }
 
     /// Returns the paths to check, grouped so that each folder is in an earlier group than its

@@ -254,7 +254,13 @@ fn a_user_who_may_not_delete_a_file_saves_it_but_does_not_rename_it() {
         dav("PUT", "~WRD0001.tmp", content);
         dav("MOVE", "a.txt", "a.txt~");
         if is_interrupted {
-            assert_run(&site.sync(), "succeeded", &[("moved", 0)]);
+            // The document follows the server's permissions meanwhile.
+            let closed = [[Ace::deny("alice", Ace::MODIFY, 0)].as_slice(), &acl].concat();
+            for (acl, reads) in [(closed.as_slice(), false), (acl.as_slice(), true)] {
+                owner.set_acl("Public/a.txt", true, acl).unwrap();
+                assert_run(&site.sync(), "succeeded", &[("moved", 0)]);
+                assert_eq!(site.downloads(ALICE, &site.items()["Public/a.txt~"]), reads);
+            }
             assert_eq!(owner.read("Public/a.txt").unwrap(), b"second");
         }
         dav("MOVE", "~WRD0001.tmp", "a.txt");

@@ -65,7 +65,8 @@ impl Pass<'_> {
         let changed: BTreeSet<&str> = changed.iter().map(|(path, _)| path.as_str()).collect();
         let (mut closed, mut acls, mut removed) = (BTreeSet::new(), Vec::new(), Vec::new());
         for (path, item) in &self.snapshot.items {
-            if self.is_listed(path, item) || self.is_undecided(path) {
+            let is_set_aside = || lock(&self.run.approvals).set_aside.contains_key(&item.id);
+            if self.is_listed(path, item) || self.is_undecided(path) || is_set_aside() {
                 continue;
             }
             let has_record = self.record(path).is_some();
