@@ -30,7 +30,7 @@ async fn galleries_and_view_only_links_send_renditions_under_the_rules_of_their_
         ("d/4.csv", "a,b"),
         ("d/5.mp3", "sound"),
         ("outside.bmp", &image),
-        ("damaged/a.jpg", "not a picture, but a position"),
+        ("damaged/a.jpg", "not a picture, but a latitude"),
         ("damaged/b.gif", "an animation"),
     ];
     owner.put(&files).await;
@@ -79,7 +79,7 @@ async fn a_picture_that_cannot_be_rendered(owner: &Owner) {
     let mut viewer = Browser::open(owner, "damaged", "VIEW", json!({})).await;
     for query in ["path=a.jpg", "path=a.jpg&inline=true"] {
         let reply = viewer.get(&format!("/content?{query}")).await;
-        assert!(reply.status == 403 && !reply.text.contains("position"), "{}", reply.text);
+        assert!(reply.status == 403 && !reply.text.contains("latitude"), "{}", reply.text);
     }
     let page = viewer.get("?file=a.jpg").await;
     assert!(!page.shows(200, "This file has no preview").text.contains("/content?path=a.jpg"));
@@ -87,7 +87,7 @@ async fn a_picture_that_cannot_be_rendered(owner: &Owner) {
     let mut viewer = Browser::open(owner, "d", "VIEW", json!({})).await;
     viewer.get("?file=1.bmp").await.shows(200, "/content?path=1.bmp");
     let mut downloader = Browser::open(owner, "damaged", "DOWNLOAD", json!({})).await;
-    downloader.get("/content?path=a.jpg").await.shows(200, "position");
+    downloader.get("/content?path=a.jpg").await.shows(200, "latitude");
 }
 
 async fn one_visit_and_a_new_type(owner: &Owner) {

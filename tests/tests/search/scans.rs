@@ -289,7 +289,7 @@ async fn without_ocr_a_scan_needs_a_confirmation_and_a_photo_or_video_does_not()
 async fn photographed(user: &User, share: &str, lines: usize) -> Vec<u8> {
     let line = format!("({})' ", "The secret harvest report is for the board alone. ".repeat(2));
     let page = pdf_of(&[format!("BT /F 8 Tf 11 TL 9 98 Td {} ET", line.repeat(lines))], "");
-    let file = user.upload(share, "original.pdf", &page).await;
+    let file = user.upload(share, &format!("{lines}.pdf"), &page).await;
     let picture = user.0.get(&format!("/files/{file}/thumbnail?size=1024")).await;
     let picture = picture.bytes().await.expect("a body");
     user.ok("DELETE", &format!("/files/{file}"), None).await;
