@@ -94,18 +94,22 @@ impl RestrictionWatch {
         };
         let may_restrict = is_provisional(old)
             || new.entries.iter().any(is_new_denial)
-            || !intersect::excludes_reader(txn, chain)?;
+            || !is_restricted(txn, chain)?;
         Ok(may_restrict.then(|| Self(chain.target())))
     }
 
     fn finish(self, txn: &mut Txn<'_>) -> Result<(), Abort> {
         let chain = super::chain(txn.reader(), txn.author()?.0, self.0)?;
-        let has_own_acl = chain.item().is_some_and(Item::has_own_acl);
-        if has_own_acl && intersect::excludes_reader(txn, &chain)? {
+        if is_restricted(txn, &chain)? {
             enclosed::on_restriction(txn, self.0, true)?;
         }
         Ok(())
     }
+}
+
+fn is_restricted(txn: &Txn<'_>, chain: &Chain) -> Result<bool, Abort> {
+    Ok(chain.item().is_some_and(Item::has_own_acl)
+        && (intersect::excludes_reader(txn, chain)? || intersect::excludes_member(txn, chain)?))
 }
 
 fn denies_reading(entry: &Entry) -> bool {

@@ -209,7 +209,35 @@ pub(super) fn excludes_reader(txn: &Txn<'_>, item: &Chain) -> Result<bool, Abort
         doubtful.retain(|trustee| guests.contains(trustee));
     }
     doubtful.extend(named(&own, Effect::Deny));
-    let Some(users) = users_of(txn, tenant, &doubtful)? else { return Ok(true) };
+    excludes_any(txn, item, &doubtful)
+}
+
+/// Returns whether an item at the top of a share keeps out a member, whom no entry of its folder
+/// names. The share's owner does not count, because a connector's source seldom knows them.
+pub(super) fn excludes_member(txn: &Txn<'_>, item: &Chain) -> Result<bool, Abort> {
+    if item.items.len() != 1 {
+        return Ok(false);
+    }
+    let key = (txn.author()?.0, item.share_id);
+    let members = table::some::<table::share::Members>(txn.reader(), &key, usize::MAX)?;
+    let others = members.into_iter().map(|key| key.2).filter(|who| *who != item.share.owner);
+    let mut doubtful = Vec::from_iter(others.map(Trustee::from));
+    doubtful.extend(item.share.is_public.then_some(Trustee::Everyone));
+    // Members that are too many to compare need no comparison if the ACL names them.
+    let own = EffectiveAcl::of(txn, item, item)?.entries;
+    let decides = |it: &&Entry| {
+        it.permissions.contains(Permission::Read) && it.applies_to != AppliesTo::ChildrenOnly
+    };
+    let (allows, denials): (Vec<&Entry>, Vec<&Entry>) =
+        own.iter().filter(decides).partition(|it| it.effect == Effect::Allow);
+    doubtful.retain(|who| !allows.iter().any(|it| [*who, Trustee::Everyone].contains(&it.trustee)));
+    doubtful.extend(denials.iter().map(|it| it.trustee));
+    excludes_any(txn, item, &doubtful)
+}
+
+fn excludes_any(txn: &Txn<'_>, item: &Chain, doubtful: &[Trustee]) -> Result<bool, Abort> {
+    let (tenant, folder) = (txn.author()?.0, item.parent());
+    let Some(users) = users_of(txn, tenant, doubtful)? else { return Ok(true) };
     for user in users {
         let viewer = Viewer::of_user(txn.reader(), txn.now, tenant, user)?;
         let reads = |chain| viewer.verdict(txn.reader(), chain).map(|it| it.listed);

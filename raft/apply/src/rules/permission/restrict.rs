@@ -65,7 +65,12 @@ pub(crate) fn is_more_restricted(
 pub(crate) fn is_entered(txn: &Txn<'_>, folder: &Chain, item: &Chain) -> Result<bool, Abort> {
     let is_outside = |id: &ItemId| item.items.iter().all(|(above, _)| above != id);
     let depth = folder.items.iter().take_while(|(id, _)| is_outside(id)).count();
-    hides_content(txn, folder, depth, Fact::Content)
+    if hides_content(txn, folder, depth, Fact::Content)? {
+        return Ok(true);
+    }
+    let chains = std::iter::successors(Some(folder.clone()), |chain| Some(chain.parent()));
+    let top = chains.take(depth).last().filter(|it| it.item().is_some_and(|it| !it.inherits));
+    top.map_or(Ok(false), |top| intersect::excludes_member(txn, &top))
 }
 
 /// Makes `item` no more open than `source`, if that is restricted. Gives no user more access.

@@ -138,6 +138,13 @@ impl Scene {
         })
     }
 
+    fn is_disabled(&self, visitor: &Viewer) -> bool {
+        let Fixture { tables, tenant, now, .. } = &self.fixture;
+        let Actor::Link(visitor) = visitor.actor() else { panic!("no link") };
+        let state = LinkState::read(tables, *now, (*tenant, visitor.link));
+        state.unwrap().unwrap().link.settings.disabled
+    }
+
     fn maintain(&mut self, command: MaintenanceCommand) {
         self.fixture.run_node(Command::Maintenance(command)).unwrap();
     }
@@ -325,12 +332,21 @@ fn an_imported_restriction_disables_the_links_inside_it() {
         let minutes = scene.folder(Some(board), "^");
         let visitors = [top, minutes].map(|folder| scene.link(Some(folder)));
         acls[1..].iter().for_each(|acl| scene.set(board, acl));
-        let Fixture { tables, tenant, now, .. } = &scene.fixture;
-        let disabled = visitors.map(|visitor| {
-            let Actor::Link(visitor) = visitor.actor() else { panic!("no link") };
-            let state = LinkState::read(tables, *now, (*tenant, visitor.link));
-            state.unwrap().unwrap().link.settings.disabled
-        });
+        let disabled = visitors.map(|visitor| scene.is_disabled(&visitor));
         assert_eq!(disabled, [false, is_disabled], "{acls:?} at level {level}");
+    }
+}
+
+#[test]
+fn at_the_top_of_a_share_an_imported_restriction_is_one_that_keeps_a_member_out() {
+    for (acl, is_disabled) in [("a", true), ("ab", false)] {
+        let mut scene = Scene::new(feature::ENCLOSED_LINKS);
+        let [board, other] = ["e", "e"].map(|acl| scene.folder(None, acl));
+        let moved = scene.folder(Some(other), "^");
+        let visitors = [board, moved].map(|folder| scene.link(Some(folder)));
+        scene.set(board, acl);
+        let (to, name) = (scene.place(Some(board)), "moved".to_owned());
+        scene.import(ChangeAction::Move { item: moved, to, name }, "^");
+        assert_eq!(visitors.map(|it| scene.is_disabled(&it)), [is_disabled; 2], "{acl}");
     }
 }
