@@ -129,19 +129,7 @@ impl ClusterOps<'_> {
         node: NodeId,
         desired_role: DesiredRole,
     ) -> Result<(), OpError> {
-        let leaves = |role| matches!(role, DesiredRole::Drains | DesiredRole::Removed);
-        let mut is_given_up = false;
-        if leaves(desired_role) {
-            let status = Box::pin(self.cluster_status()).await?;
-            let mut down = status.nodes.iter().filter(|it| !it.is_up);
-            is_given_up = down.any(|it| it.row.id == node && !leaves(it.row.desired_role));
-        }
-        let set = command::cluster::SetDesiredRole { node, desired_role };
-        self.ops.propose_as_node(set).await?;
-        if is_given_up {
-            // The node may never start again to report its own crash.
-            self.ops.audit().record_interruption(node).await?;
-        }
+        Box::pin(self.commit_role(Authority::Operator, node, desired_role)).await?;
         match desired_role {
             DesiredRole::Removed => self.wait_until_not_voter(node).await,
             DesiredRole::Drains => {
@@ -151,6 +139,32 @@ impl ClusterOps<'_> {
             }
             DesiredRole::MayVote | DesiredRole::Learns => Ok(()),
         }
+    }
+
+    /// Commits a node's desired role. A node that leaves while it is down may never start again to
+    /// report the audit events that it has lost, so this does.
+    ///
+    /// # Errors
+    /// If the command is refused, or cannot be committed.
+    pub async fn commit_role(
+        self,
+        authority: Authority<'_>,
+        node: NodeId,
+        desired_role: DesiredRole,
+    ) -> Result<(), OpError> {
+        let leaves = |role| matches!(role, DesiredRole::Drains | DesiredRole::Removed);
+        let mut is_given_up = false;
+        if leaves(desired_role) {
+            let status = Box::pin(self.cluster_status()).await?;
+            let mut down = status.nodes.iter().filter(|it| !it.is_up);
+            is_given_up = down.any(|it| it.row.id == node && !leaves(it.row.desired_role));
+        }
+        let set = command::cluster::SetDesiredRole { node, desired_role };
+        self.ops.propose_as(authority, set).await?;
+        if is_given_up {
+            self.ops.audit().record_interruption(node).await?;
+        }
+        Ok(())
     }
 
     /// Limits each node's repair traffic. `None` removes the limit.

@@ -268,8 +268,8 @@ async fn set_desired_role(
     node: NodeId,
     desired_role: DesiredRole,
 ) -> Result<Json<Node>, ApiError> {
-    let command = command::cluster::SetDesiredRole { node, desired_role };
-    check_role_change(state, node, state.ops.propose(call, command).await).await?;
+    let commit = state.ops.cluster().commit_role(Authority::User(call), node, desired_role);
+    check_role_change(state, node, Box::pin(commit).await).await?;
     if desired_role == DesiredRole::Drains {
         state.ops.layout().mark_out_if_down(node).await?;
     }
@@ -294,13 +294,9 @@ async fn remove_node(
 ) -> Result<Done, ApiError> {
     let node = node_id(&id)?;
     let removed = if query.force {
-        state
-            .ops
-            .propose(
-                &call,
-                command::cluster::SetDesiredRole { node, desired_role: DesiredRole::Removed },
-            )
-            .await
+        require_super_admin(&state, &call).await?;
+        let cluster = state.ops.cluster();
+        Box::pin(cluster.commit_role(Authority::User(&call), node, DesiredRole::Removed)).await
     } else {
         state.ops.propose(&call, command::cluster::RemoveDrained { node }).await
     };
