@@ -87,7 +87,9 @@ fn a_restored_cluster_has_every_byte_and_an_existing_client_deletes_nothing() {
     assert_eq!(again.code, Some(5), "the folder is taken: {}", again.errors);
     let restored = start.ready();
     let before = files(&work);
-    sync();
+    // The restored cluster has another signing key, and this client has no refresh token.
+    let ann = ann.with_token(restored.token("ann@example.com"));
+    ann.json(&["sync", "work", "Team", "--once"]);
     let after = files(&work);
     assert!(before.iter().all(|file| after.contains(file)), "nothing is deleted or changed");
     let names: Vec<&str> = after.iter().map(|(name, _)| name.as_str()).collect();

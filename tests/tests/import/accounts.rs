@@ -106,6 +106,7 @@ fn old_names_passwords_links_and_dates_survive_a_tenant_move_and_a_restore() {
         let new = Start::at(&home.path().join(name)).without_search().ready();
         run(&new, &format!("tenant import --from {from}"));
         run(&new, "tenant activate blue");
+        run(&new, "resume links");
         assert_eq!(observe(&new, &file), before, "{name}");
     }
     let (backup, restored) = (home.path().join("backup"), node(home.path(), 2).without_search());
