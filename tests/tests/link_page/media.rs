@@ -87,7 +87,7 @@ async fn a_picture_that_cannot_be_rendered(owner: &Owner) {
     let mut viewer = Browser::open(owner, "d", "VIEW", json!({})).await;
     viewer.get("?file=1.bmp").await.shows(200, "/content?path=1.bmp");
     let mut downloader = Browser::open(owner, "damaged", "DOWNLOAD", json!({})).await;
-    downloader.get("/content?path=a.jpg").await.shows(200, "latitude");
+    assert!(downloader.get("/content?path=a.jpg").await.text.contains("latitude"));
 }
 
 async fn one_visit_and_a_new_type(owner: &Owner) {

@@ -286,11 +286,11 @@ async fn without_ocr_a_scan_needs_a_confirmation_and_a_photo_or_video_does_not()
 }
 
 /// Returns a JPEG with a camera's Exif data that shows this many lines of print.
-async fn photographed(user: &User, share: &str, lines: usize) -> Vec<u8> {
-    let line = format!("({})' ", "The secret harvest report is for the board alone. ".repeat(2));
+async fn photographed(user: &User, share: &str, text: &str, lines: usize) -> Vec<u8> {
+    let line = format!("({text})' ");
     let page = pdf_of(&[format!("BT /F 8 Tf 11 TL 9 98 Td {} ET", line.repeat(lines))], "");
     let file = user.upload(share, &format!("{lines}.pdf"), &page).await;
-    let picture = user.0.get(&format!("/files/{file}/thumbnail?size=1024")).await;
+    let picture = user.0.get(&format!("/files/{file}/preview")).await;
     let picture = picture.bytes().await.expect("a body");
     user.ok("DELETE", &format!("/files/{file}"), None).await;
     // One directory points to another, which has an exposure time.
@@ -315,9 +315,10 @@ async fn a_photographed_document_waits_for_ocr_and_unread_formats_need_a_confirm
     let admin = User::at(&server, ADMIN);
     let share = admin.0.make_share().await;
     let token = link_share(&admin, &share).await;
-    let page = photographed(&admin, &share, 8).await;
+    let page =
+        photographed(&admin, &share, &"The harvest report is for the board. ".repeat(2), 8).await;
     let binary = |start: &[u8]| [start, &crate::random_bytes(4_000)].concat();
-    let sign = photographed(&admin, &share, 1).await;
+    let sign = photographed(&admin, &share, "Fresh harvest", 1).await;
     for (name, content) in [
         ("page.heic", heic(home.path(), &page)),
         ("sign.heic", heic(home.path(), &sign)),
