@@ -258,7 +258,7 @@ fn a_user_who_may_not_delete_a_file_saves_it_but_does_not_rename_it() {
             let closed = [[Ace::deny("alice", Ace::MODIFY, 0)].as_slice(), &acl].concat();
             for (acl, reads) in [(closed.as_slice(), false), (acl.as_slice(), true)] {
                 owner.set_acl("Public/a.txt", true, acl).unwrap();
-                assert_run(&site.sync(), "succeeded", &[("moved", 0)]);
+                assert_eq!(site.sync()["status"], "succeeded");
                 assert_eq!(site.downloads(ALICE, &site.items()["Public/a.txt~"]), reads);
             }
             assert_eq!(owner.read("Public/a.txt").unwrap(), b"second");

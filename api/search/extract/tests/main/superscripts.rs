@@ -90,8 +90,8 @@ fn an_equation_keeps_its_structure() {
 
 #[test]
 fn css_raises_and_lowers_digits() {
-    let sheet = "<style>p{color:red} .up, span.high {Vertical-Align: super} .top{vertical-align:top}\
-                 </style>";
+    let sheet = "<style>p{color:red} .up, span.high {Vertical-Align: super} \
+                 .top{vertical-align:top}</style>";
     for (body, expected) in [
         ("10<span style='font-size:8pt;vertical-align:super'>3</span>4", "10^3 4"),
         ("10<span style='vertical-align: sub'>3</span>", "10_3"),

@@ -66,8 +66,9 @@ fn is_withdrawn_update(txn: &Txn<'_>, document: ItemId) -> Result<bool, Abort> {
     if !is_rclone || txn.level()? < feature::PRIVATE_TEMPORARY_FILES {
         return Ok(false);
     }
-    let (ItemId::File(id), Item { state: ItemState::Trashed(deleted), body: Body::File(file), .. }) =
-        leaf(&chain_of(txn, document)?)?
+    let (id, item) = leaf(&chain_of(txn, document)?)?;
+    let (ItemId::File(id), ItemState::Trashed(deleted), Body::File(file)) =
+        (id, item.state, item.body)
     else {
         return Ok(false);
     };
