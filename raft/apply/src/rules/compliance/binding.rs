@@ -136,7 +136,7 @@ pub(crate) fn holds_on_upload(
     row: &table::conflict::Conflict,
 ) -> Result<Rules, TableError> {
     match Coverage::of(txn.reader(), tenant)? {
-        Some(mut coverage) if txn.level()? >= super::guard::HELD_UPLOADS => {
+        Some(mut coverage) if txn.level()? >= node_base::feature::ROLLBACK_REPORTS => {
             coverage.of_upload(txn.reader(), row)
         }
         _ => Ok(Rules::new()),

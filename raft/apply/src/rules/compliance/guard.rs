@@ -31,9 +31,6 @@ const WALK_MAX: usize = 100_000;
 /// How long expiry leaves skipped entries alone while the rules do not change.
 const RECHECK_AFTER: Duration = Duration::from_secs(24 * 3_600);
 
-/// The feature level from which legal holds cover uploads that belong to no held file.
-pub(super) const HELD_UPLOADS: u32 = feature::ROLLBACK_REPORTS;
-
 /// Rejects a permanent deletion while a restored cluster may lack the rule that forbids it.
 pub(crate) fn require_purges_resumed(txn: &Txn<'_>) -> Result<(), Abort> {
     if are_purges_paused(txn.reader(), txn.author()?.0)? {
@@ -98,7 +95,7 @@ fn conflict_protection(
     coverage: &mut Coverage,
     conflicts: impl Iterator<Item = ConflictId>,
 ) -> Result<Option<Refusal>, TableError> {
-    if txn.level()? < HELD_UPLOADS {
+    if txn.level()? < feature::ROLLBACK_REPORTS {
         return Ok(None);
     }
     for id in conflicts {
