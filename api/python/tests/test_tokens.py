@@ -141,7 +141,7 @@ def test_a_restarted_backend_frees_the_quota_of_its_upload(admin: Client, url: s
     share = admin.create_share("Restart")
     admin.add_share_member(share, user, "contributor")
     with Client(url, admin.create_api_key(account, "test").secret) as backend:
-        for name, limit in [("unlimited", None), ("limited", share)]:
+        for name, limit in [("unlimited", "all"), ("limited", share)]:
             session = {"share_id": share.id, "file_name": name, "file_size": 12}
             backend.act_for(user, limit).request("POST", "/uploads", session)
             restarted = backend.act_for(user, limit)

@@ -4,6 +4,10 @@ use std::process::Command;
 
 use super::{project_root, pytest, python_tool, run_package_tests, run_python};
 
+/// The change log's upgrade steps that released tests need: a file, a text and its replacement.
+const UPGRADE_STEPS: [(&str, &str, &str); 1] =
+    [("test_tokens.py", r#"("unlimited", None)"#, r#"("unlimited", "all")"#)];
+
 #[test]
 fn the_openapi_document_and_python_signatures_cover_every_release() {
     let home = tempfile::tempdir().expect("a temporary folder");
@@ -16,10 +20,15 @@ fn check_release(version: &str) {
     let archive = project_root().join(format!("tests/fixtures/api-{version}.tar.xz"));
     let mut unpack = Command::new(python_tool("python"));
     run_python(unpack.args(["-m", "tarfile", "--extract"]).arg(archive).arg(release.path()));
-    eprintln!("With the current package:");
-    run_package_tests(release.path(), &project_root());
     eprintln!("With the package of {version}:");
     run_package_tests(release.path(), release.path());
+    for (file, old, new) in UPGRADE_STEPS {
+        let path = release.path().join("api/python/tests").join(file);
+        let text = std::fs::read_to_string(&path).expect("a released test");
+        std::fs::write(path, text.replace(old, new)).expect("a writable folder");
+    }
+    eprintln!("With the current package:");
+    run_package_tests(release.path(), &project_root());
 }
 
 #[test]
