@@ -25,7 +25,7 @@ import { toast, toastError } from '../components/Toast';
 import { itemUrl } from '../files/paths';
 import { commentsText, commonText } from '../messages';
 import { Composer } from './Composer';
-import { splitAtMentions } from './mentions';
+import { mentionForms, splitAtMentions } from './mentions';
 import { type Comment, PAGE_SIZE, refreshComments, useLiveComments } from './queries';
 
 const RESOLUTION = '/api/v1/files/{id}/comments/{comment_id}/resolution';
@@ -57,7 +57,7 @@ async function toggleResolved(first: Comment): Promise<void> {
 }
 
 function Text({ comment: { text, mentions } }: { comment: Comment }) {
-  const names = mentions.map((person) => person.display_name);
+  const names = mentions.flatMap(mentionForms);
   return (
     <p className="comment-text" dir="auto">
       {splitAtMentions(text, names).map((part, at) =>

@@ -10,7 +10,7 @@ import { toast } from '../components/Toast';
 import { commentsText, commonText, outsideText } from '../messages';
 import { OutsideNotice } from '../sharing/SharingMarks';
 import { hasModifier } from '../shell/keys';
-import { mentionAt, splitAtMentions } from './mentions';
+import { mentionAt, mentionForms, splitAtMentions } from './mentions';
 import { type Comment, refreshComments } from './queries';
 
 type Person = Schemas['CommentUser'];
@@ -41,9 +41,11 @@ async function send(props: ComposerProps, draft: Draft, isGuest: boolean): Promi
   const { file, replyTo, editing, onSent } = props;
   const text = draft.text.trim();
   if (new Blob([text]).size > TEXT_BYTES_MAX) throw new UserError(commentsText.tooLong);
-  const names = draft.people.map((person) => person.display_name);
+  const names = draft.people.flatMap(mentionForms);
   const parts = splitAtMentions(text, names);
-  const mentioned = draft.people.filter((person) => parts.includes(`@${person.display_name}`));
+  const mentioned = draft.people.filter((person) =>
+    mentionForms(person).some((name) => parts.includes(`@${name}`)),
+  );
   const mentions = mentioned.map((person) => person.id);
   const written = await unwrap(
     editing

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { mentionAt, splitAtMentions } from './mentions';
+import { mentionAt, mentionForms, splitAtMentions } from './mentions';
 
 test.each([
   ['Hi @an', 'an'],
@@ -20,4 +20,9 @@ test('a name is matched as a whole, and not as a pattern', () => {
     '@B (x)',
     '!',
   ]);
+});
+
+test('only a name that is an address has a short form', () => {
+  expect(mentionForms({ display_name: 'eve@example.net' })).toEqual(['eve@example.net', 'eve']);
+  expect(mentionForms({ display_name: 'Eve @ Acme' })).toEqual(['Eve @ Acme']);
 });

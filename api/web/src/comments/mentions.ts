@@ -12,3 +12,8 @@ export function splitAtMentions(text: string, names: string[]): string[] {
   if (patterns.length === 0) return [text];
   return text.split(new RegExp(`(@(?:${patterns.join('|')}))(?![\\p{L}\\p{N}@])`, 'u'));
 }
+
+/** Returns the forms of a name in a text. An address is suggested without its domain. */
+export function mentionForms({ display_name: name }: { display_name: string }): string[] {
+  return [...new Set([name, name.replace(/^([^\s@]+)@[^\s@]+$/, '$1')])];
+}

@@ -166,14 +166,10 @@ pub fn without_address(mut name: String) -> String {
     name
 }
 
-/// Returns whether the viewer must not learn this user's address from a name.
-pub fn hides_address(viewer: &Viewer, user: UserId) -> bool {
-    viewer.is_guest() && user != viewer.user()
-}
-
 /// Returns a user's display name as the viewer may see it.
 pub fn shown_name(viewer: &Viewer, id: UserId, row: User) -> String {
-    if hides_address(viewer, id) { without_address(row.display_name) } else { row.display_name }
+    let is_hidden = viewer.is_guest() && id != viewer.user();
+    if is_hidden { without_address(row.display_name) } else { row.display_name }
 }
 
 /// Returns when a guest that stays unused expires.

@@ -83,15 +83,12 @@ pub fn view(
 ) -> Result<CommentView, TableError> {
     // Logs below this level have the full names in their stored outcomes.
     let hides_addresses = table::level::active(tables)? >= feature::ENCLOSED_LINKS;
-    let name_of = |id: UserId, is_hidden: bool| -> Result<NamedUser, TableError> {
-        let user = table::get::<Users>(tables, &(viewer.tenant(), id))?;
-        let name = user.map(|user| user.display_name).unwrap_or_default();
-        let name = if hides_addresses && is_hidden { guest::without_address(name) } else { name };
-        Ok(NamedUser { id, name })
+    let named = |id: UserId| -> Result<NamedUser, TableError> {
+        let name = table::get::<Users>(tables, &(viewer.tenant(), id))?.map(|user| {
+            if hides_addresses { guest::shown_name(viewer, id, user) } else { user.display_name }
+        });
+        Ok(NamedUser { id, name: name.unwrap_or_default() })
     };
-    let named = |id: UserId| name_of(id, guest::hides_address(viewer, id));
-    // The text has a mention in the form that was suggested.
-    let mentioned = |id: &UserId| name_of(*id, true);
     let may_edit = !row.is_deleted && row.author == viewer.user() && may_write(viewer);
     Ok(CommentView {
         id,
@@ -99,7 +96,7 @@ pub fn view(
         author: (!row.is_deleted).then(|| named(row.author)).transpose()?,
         created_at: row.created_at,
         edited_at: (row.edits > 0 && !row.is_deleted).then_some(row.written_at),
-        mentions: row.mentions.iter().map(mentioned).collect::<Result<_, _>>()?,
+        mentions: row.mentions.iter().map(|user| named(*user)).collect::<Result<_, _>>()?,
         resolved: row.resolved.map(|(at, by)| named(by).map(|by| (at, by))).transpose()?,
         may_edit,
         may_delete: may_edit || (may_moderate && !row.is_deleted),
