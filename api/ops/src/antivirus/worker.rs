@@ -13,13 +13,14 @@ use futures_util::stream::{self, StreamExt, TryStreamExt};
 use node_base::{Duration, feature};
 use raft_meta::Reader;
 use raft_meta::command::antivirus::{
-    ClaimScans, RecordScans, RenewScans, SCAN_BATCH_MAX, SCAN_LEASE, ScanRecord, ScanResult,
-    ScanTask,
+    ClaimScans, EndStalledScans, RecordScans, RenewScans, SCAN_BATCH_MAX, SCAN_LEASE, ScanRecord,
+    ScanResult, ScanTask,
 };
 use raft_meta::query::antivirus::{self, PreparedScan};
 use raft_meta::query::level;
 use raft_meta::query::topic::Topic;
-use raft_meta::table::antivirus::{ScanSize, ScanTicket, ScannerSettings};
+use raft_meta::table;
+use raft_meta::table::antivirus::{ScanClaims, ScanSize, ScanTicket, ScannerSettings};
 use tokio::sync::mpsc;
 
 use super::RETRY_PAUSE;
@@ -87,6 +88,7 @@ pub(super) async fn run(ops: &Ops, open: &OpenScanner, settings: &ScannerSetting
         Box::pin(worker.scan_lane(LARGE, &sender)),
         Box::pin(worker.record_results(receiver)),
         Box::pin(worker.renew_claims()),
+        Box::pin(worker.end_stalled_claims()),
     );
 }
 
@@ -272,6 +274,31 @@ impl Worker<'_> {
                 let renew = RenewScans { tickets: tickets.to_vec() };
                 self.monitor.report(self.ops.propose_as_node(renew).await);
             }
+        }
+    }
+
+    /// Leases end in log time, which stands still after a clock that was ahead is corrected. So a
+    /// claim also ends once this node has seen it unchanged for a whole lease.
+    async fn end_stalled_claims(&self) {
+        let mut earlier = Vec::new();
+        loop {
+            self.ops.world.sleep(SCAN_LEASE).await;
+            let read = self.ops.read_local(|tables| {
+                if level::active(tables)? < feature::PENDING_DELIVERY {
+                    return Ok(Vec::new());
+                }
+                table::all::<ScanClaims>(tables, &())
+            });
+            let Some(mut claims) = self.monitor.report(read.await) else { continue };
+            let held = self.held().clone();
+            claims.retain(|(key, _)| held.iter().all(|it| (it.tenant, it.content) != *key));
+            let stalled: Vec<_> =
+                claims.iter().filter(|it| earlier.contains(*it)).copied().collect();
+            for batch in stalled.chunks(SCAN_BATCH_MAX) {
+                let end = EndStalledScans { claims: batch.to_vec() };
+                self.monitor.report(self.ops.propose_as_node(end).await);
+            }
+            earlier = claims;
         }
     }
 }

@@ -1,12 +1,13 @@
 //! Commands for virus scanning. Nodes claim queued content, scan it, and record the verdicts.
 //! Administrators release or delete what is infected.
 
-use node_base::{Duration, FileId, JobId, TenantId};
+use node_base::{Duration, FileId, JobId, Sha256, TenantId};
 use serde::{Deserialize, Serialize};
 
 use super::commands;
 use crate::table::antivirus::{
-    ContentKey, ScanSize, ScanSubject, ScanTicket, ScannerReport, ScannerSettings, UnscannedFiles,
+    ContentKey, ScanClaim, ScanSize, ScanSubject, ScanTicket, ScannerReport, ScannerSettings,
+    UnscannedFiles,
 };
 use crate::table::item::Content;
 
@@ -58,6 +59,10 @@ commands! {
         /// file.
         DeleteInfected { file: FileId, number: u32 } -> (), feature_level 6, by User,
             escalates_to Nothing, tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
+        /// Ends those of the claims that are unchanged. The calling node has seen them for a whole
+        /// lease on its own clock, while log time stood still.
+        EndStalledScans { claims: Vec<((TenantId, Sha256), ScanClaim)> } -> (), feature_level 7,
+            by Node, escalates_to Nothing, tenant_alive ViaRows;
     }
 }
 

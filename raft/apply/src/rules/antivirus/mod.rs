@@ -54,6 +54,7 @@ pub(super) fn run(txn: &mut Txn<'_>, command: &AntivirusCommand) -> Result<Comma
             infected::release(txn, (*file, *number), *is_released)?;
         }
         AntivirusCommand::DeleteInfected { file, number } => infected::delete(txn, *file, *number)?,
+        AntivirusCommand::EndStalledScans { claims } => scan::end_stalled(txn, claims)?,
     }
     Ok(CommandOutput::Done)
 }

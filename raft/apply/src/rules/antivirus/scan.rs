@@ -1,6 +1,6 @@
 //! Hands queued content to the nodes under a lease, and stores the verdicts that they record.
 
-use node_base::{Duration, NodeId, feature};
+use node_base::{Duration, NodeId, Sha256, TenantId, feature};
 use raft_meta::query::antivirus::{self as query, Unclaimed};
 use raft_schema::command::antivirus::{
     SCAN_BATCH_MAX, SCAN_LEASE, ScanRecord, ScanResult, ScanTask,
@@ -110,6 +110,19 @@ pub(super) fn renew(txn: &mut Txn<'_>, tickets: &[ScanTicket]) -> Result<(), Abo
     for &ticket in tickets {
         if holds(txn, ticket, node)? {
             put_claim(txn, ticket, Some(node), SCAN_LEASE)?;
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn end_stalled(
+    txn: &mut Txn<'_>,
+    claims: &[((TenantId, Sha256), ScanClaim)],
+) -> Result<(), Abort> {
+    check_count("claims", claims.len(), SCAN_BATCH_MAX)?;
+    for (key, seen) in claims {
+        if table::get::<ScanClaims>(txn.reader(), key)? == Some(*seen) {
+            table::delete::<ScanClaims>(txn.tables, key)?;
         }
     }
     Ok(())

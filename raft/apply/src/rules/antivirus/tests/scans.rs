@@ -3,8 +3,8 @@
 use node_base::{Duration, FileId, JobId, Role, Sha256, VersionId};
 use raft_schema::TypedCommand;
 use raft_schema::command::antivirus::{
-    ClaimScans, DisableScanner, EnableScanner, RenewScans, ReportScanner, RequestScans, SCAN_LEASE,
-    ScanResult, SetScanPolicy, StartScan,
+    ClaimScans, DisableScanner, EnableScanner, EndStalledScans, RenewScans, ReportScanner,
+    RequestScans, SCAN_LEASE, ScanResult, SetScanPolicy, StartScan,
 };
 use raft_schema::command::job::{Step, Subtree};
 use raft_schema::command::output::CommitResult;
@@ -171,6 +171,24 @@ fn another_node_takes_over_only_after_the_lease() {
     scans.scan(1, &task);
     scans.record(2, &task, ScanResult::Clean);
     assert_eq!(scans.state(file, 1).status, infected());
+}
+
+#[test]
+fn a_stalled_claim_ends_without_log_time_unless_it_was_renewed() {
+    let mut scans = Scans::enabled();
+    scans.tree.file(None, "a", 1);
+    let task = scans.claim(1).remove(0);
+    let see = |scans: &Scans| {
+        let claims = raft_schema::table::all::<ScanClaims>(&scans.tree.fixture.tables, &());
+        EndStalledScans { claims: claims.unwrap() }
+    };
+    let outdated = see(&scans);
+    scans.tree.fixture.pass(Duration::from_secs(1));
+    scans.on_node(1, RenewScans { tickets: vec![task.ticket] }).unwrap();
+    scans.on_node(2, outdated).unwrap();
+    assert_eq!(scans.claim(2), []);
+    scans.on_node(2, see(&scans)).unwrap();
+    assert_eq!(scans.claim(2), [task]);
 }
 
 #[test]
