@@ -313,3 +313,9 @@ pub const SECURITY_MAIL: u32 = 7;
 pub const CONNECTOR_EDITORS: u32 = 7;
 /// An item in the trash stays hidden from a link when the linked folder loses a reader.
 pub const TRASHED_LINK_MARKS: u32 = 7;
+/// A tenant that is imported from a backup has its links, expiry and purges paused.
+pub const PAUSED_IMPORTS: u32 = 7;
+/// A legal hold covers an upload that collided with a folder.
+pub const HELD_COLLISIONS: u32 = 7;
+/// The audit log names an item's new folder, so that a restore can follow its access.
+pub const RECORDED_PARENTS: u32 = 7;

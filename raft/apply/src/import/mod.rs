@@ -103,7 +103,7 @@ pub(crate) fn prepare(
     }
     crate::restore::renew_link_secrets(tables, destination.secret)?;
     let mut notes = adapt::to_destination(tables, destination)?;
-    if destination.is_outdated && destination.level >= feature::ROLLBACK_REPORTS {
+    if destination.is_outdated && destination.level >= feature::PAUSED_IMPORTS {
         let paused = Integration::PAUSED_BY_IMPORT.into();
         let pause = TenantPause { imported_at: destination.at, paused };
         table::put::<PausedTenants>(tables, &(tenant,), &pause)?;

@@ -136,7 +136,7 @@ pub(crate) fn holds_on_upload(
     row: &table::conflict::Conflict,
 ) -> Result<Rules, TableError> {
     match Coverage::of(txn.reader(), tenant)? {
-        Some(mut coverage) if txn.level()? >= node_base::feature::ROLLBACK_REPORTS => {
+        Some(mut coverage) if txn.level()? >= node_base::feature::HELD_COLLISIONS => {
             coverage.of_upload(txn.reader(), row)
         }
         _ => Ok(Rules::new()),

@@ -95,7 +95,7 @@ fn conflict_protection(
     coverage: &mut Coverage,
     conflicts: impl Iterator<Item = ConflictId>,
 ) -> Result<Option<Refusal>, TableError> {
-    if txn.level()? < feature::ROLLBACK_REPORTS {
+    if txn.level()? < feature::HELD_COLLISIONS {
         return Ok(None);
     }
     for id in conflicts {

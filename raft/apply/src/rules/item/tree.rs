@@ -385,7 +385,7 @@ pub(crate) fn record(
 /// Names an item's folder or share. A restore from a backup learns from it where a purged item was.
 fn parent_detail(txn: &Txn<'_>, item: &Item) -> Result<Option<(&'static str, String)>, TableError> {
     let parent = item.parent.map_or_else(|| item.share.to_string(), |folder| folder.to_string());
-    Ok((txn.level()? >= node_base::feature::ROLLBACK_REPORTS).then_some(("parent_id", parent)))
+    Ok((txn.level()? >= node_base::feature::RECORDED_PARENTS).then_some(("parent_id", parent)))
 }
 
 /// Like [`record`] for a folder that was just created, without reading it and its ancestors again.
