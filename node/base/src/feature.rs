@@ -319,3 +319,17 @@ pub const PAUSED_IMPORTS: u32 = 7;
 pub const HELD_COLLISIONS: u32 = 7;
 /// The audit log names an item's new folder, so that a restore can follow its access.
 pub const RECORDED_PARENTS: u32 = 7;
+/// A pending link to an account at a provider expires.
+pub const EXPIRING_ACCOUNT_LINKS: u32 = 7;
+/// A group's deny entries outlast a provider's removal of its members.
+pub const LASTING_DENIALS: u32 = 7;
+/// The reset of a forgotten password also ends app passwords.
+pub const THOROUGH_RESETS: u32 = 7;
+/// Mail beyond the allowance waits its turn.
+pub const WAITING_MAIL: u32 = 7;
+/// Sharing an item again keeps the end date of the access.
+pub const KEPT_END_DATES: u32 = 7;
+/// Guests do not see each other's addresses.
+pub const HIDDEN_GUEST_ADDRESSES: u32 = 7;
+/// An update that rclone deletes and repeats is a save.
+pub const REPEATED_RCLONE_UPDATES: u32 = 7;

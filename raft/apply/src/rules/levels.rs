@@ -83,7 +83,7 @@ fn raise(txn: &mut Txn<'_>) -> Result<(), TableError> {
             }
             table::put::<ActiveLevels>(txn.tables, &(), &lowest)?;
             // These rows get a version that only the new level can store.
-            let level = node_base::feature::SCIM_REVIEWS;
+            let level = node_base::feature::EXPIRING_ACCOUNT_LINKS;
             if known < Some(level) && lowest >= level {
                 super::people::account_link::date_pending_links(txn)?;
             }

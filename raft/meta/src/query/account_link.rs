@@ -156,7 +156,8 @@ fn pending_link(
     key: (TenantId, UserId),
 ) -> Result<Option<PendingLink>, TableError> {
     let Some(row) = table::get::<PendingLinks>(tables, &key)? else { return Ok(None) };
-    Ok((row.is_recent(now) || level::active(tables)? < feature::SCIM_REVIEWS).then_some(row))
+    Ok((row.is_recent(now) || level::active(tables)? < feature::EXPIRING_ACCOUNT_LINKS)
+        .then_some(row))
 }
 
 fn may_claim(

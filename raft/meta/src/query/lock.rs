@@ -148,7 +148,7 @@ fn holder_name(
         return Ok("a deleted user".to_owned());
     };
     // Logs below this level have the full name in their stored outcomes.
-    if table::level::active(tables)? < feature::ENCLOSED_LINKS {
+    if table::level::active(tables)? < feature::HIDDEN_GUEST_ADDRESSES {
         return Ok(row.display_name);
     }
     Ok(guest::shown_name(viewer, lock.holder, row))

@@ -52,7 +52,7 @@ pub struct PendingLink {
     /// The account's address and user names at that time, in lower case. A provisioning key can
     /// change them later, which must not redirect the link.
     pub addresses: Vec<String>,
-    /// Set from `feature::SCIM_REVIEWS`.
+    /// Set from `feature::EXPIRING_ACCOUNT_LINKS`.
     pub requested_at: Option<Timestamp>,
 }
 
@@ -74,7 +74,7 @@ pub struct PendingLinkV1 {
 
 impl Upgrade for PendingLink {
     type Previous = Initial<PendingLinkV1>;
-    const LEVEL: u32 = feature::SCIM_REVIEWS;
+    const LEVEL: u32 = feature::EXPIRING_ACCOUNT_LINKS;
 
     fn upgrade(PendingLinkV1 { issuer, addresses }: PendingLinkV1) -> Self {
         Self { issuer, addresses, requested_at: None }

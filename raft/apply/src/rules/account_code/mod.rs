@@ -345,7 +345,7 @@ fn redeem_link(
     };
     // A thief may have changed the password. Only a guest's first password replaces none.
     let is_reset =
-        txn.level()? >= feature::SECURITY_MAIL && table::has::<Passwords>(txn.reader(), &key)?;
+        txn.level()? >= feature::THOROUGH_RESETS && table::has::<Passwords>(txn.reader(), &key)?;
     if is_reset
         || link.kind != CodeKind::Verified
         || codes::state(txn.reader(), key)?.password_set_by.is_some()

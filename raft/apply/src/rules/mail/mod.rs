@@ -104,7 +104,7 @@ pub(crate) fn enqueue(
     let mut totals = query::mail::totals(txn.reader())?;
     let is_late = !is_open(allowance);
     let is_accepted =
-        !is_late || (mail.content.can_wait() && txn.level()? >= feature::SECURITY_MAIL);
+        !is_late || (mail.content.can_wait() && txn.level()? >= feature::WAITING_MAIL);
     if is_accepted {
         // A visitor is waiting for a code, so it goes before any backlog. A notice to one user may
         // be a guest's invitation, and comes next.
@@ -236,7 +236,7 @@ pub(crate) fn report_security_change(
     key: AccountKey,
     change: SecurityChange,
 ) -> Result<(), TableError> {
-    if txn.level()? < feature::SECURITY_MAIL || super::import::is_active(txn) {
+    if txn.level()? < feature::WAITING_MAIL || super::import::is_active(txn) {
         return Ok(());
     }
     let row = table::get::<Users>(txn.reader(), &key)?;

@@ -167,7 +167,7 @@ fn allow_claim(
     addresses.extend(profile.map(|profile| field::folded(&profile.user_name)));
     addresses.extend(table::get::<SignInNames>(txn.reader(), &key)?);
     let payload = vec![("issuer", issuer.to_owned())];
-    let requested_at = (txn.level()? >= feature::SCIM_REVIEWS).then_some(txn.now);
+    let requested_at = (txn.level()? >= feature::EXPIRING_ACCOUNT_LINKS).then_some(txn.now);
     let pending = PendingLink { issuer: issuer.to_owned(), addresses, requested_at };
     table::put::<PendingLinks>(txn.tables, &key, &pending)?;
     let draft = Draft::warning(Category::Admin, "user.link_requested", key.1, payload);

@@ -55,7 +55,7 @@ pub(crate) fn hold_for_leavers(
     (tenant, group): (TenantId, GroupId),
     users: &[UserId],
 ) -> Result<(), Abort> {
-    if txn.level()? < feature::SCIM_REVIEWS {
+    if txn.level()? < feature::LASTING_DENIALS {
         return Ok(());
     }
     let mut leavers = Vec::new();
@@ -90,7 +90,7 @@ pub(crate) fn hold_for_leavers(
 
 /// Removes the end of the held copies of a group's deny entries, before the group is deleted.
 pub(crate) fn keep_held(txn: &mut Txn<'_>, group: (TenantId, GroupId)) -> Result<(), Abort> {
-    if txn.level()? < feature::SCIM_REVIEWS {
+    if txn.level()? < feature::LASTING_DENIALS {
         return Ok(());
     }
     edit_acls(txn, group, |txn, denial, entries| {

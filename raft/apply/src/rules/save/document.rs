@@ -63,7 +63,7 @@ pub(super) fn vacate(
 fn is_withdrawn_update(txn: &Txn<'_>, document: ItemId) -> Result<bool, Abort> {
     let caller = txn.user()?;
     let is_rclone = caller.user_agent.as_deref().is_some_and(|it| it.starts_with("rclone/"));
-    if !is_rclone || txn.level()? < feature::PRIVATE_TEMPORARY_FILES {
+    if !is_rclone || txn.level()? < feature::REPEATED_RCLONE_UPDATES {
         return Ok(false);
     }
     let (id, item) = leaf(&chain_of(txn, document)?)?;

@@ -386,7 +386,7 @@ pub(crate) fn kept_end(
     chain: &Chain,
     principal: Principal,
 ) -> Result<Option<Timestamp>, Abort> {
-    if txn.level()? < feature::ENCLOSED_LINKS {
+    if txn.level()? < feature::KEPT_END_DATES {
         return Ok(None);
     }
     let present = query::grant::direct(txn.reader(), (txn.author()?.0, txn.now), chain, principal)?;

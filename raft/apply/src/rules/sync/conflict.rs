@@ -489,7 +489,7 @@ fn marked_name(
             let row = table::get::<Users>(txn.reader(), &(tenant, user))?;
             let name = row.map_or_else(String::new, |user| user.display_name);
             // Guests see the names of files.
-            let is_hidden = txn.level()? >= node_base::feature::ENCLOSED_LINKS;
+            let is_hidden = txn.level()? >= node_base::feature::HIDDEN_GUEST_ADDRESSES;
             if is_hidden { raft_meta::query::guest::without_address(name) } else { name }
         }
     };

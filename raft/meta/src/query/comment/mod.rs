@@ -82,7 +82,7 @@ pub fn view(
     may_moderate: bool,
 ) -> Result<CommentView, TableError> {
     // Logs below this level have the full names in their stored outcomes.
-    let hides_addresses = table::level::active(tables)? >= feature::ENCLOSED_LINKS;
+    let hides_addresses = table::level::active(tables)? >= feature::HIDDEN_GUEST_ADDRESSES;
     let named = |id: UserId| -> Result<NamedUser, TableError> {
         let name = table::get::<Users>(tables, &(viewer.tenant(), id))?.map(|user| {
             if hides_addresses { guest::shown_name(viewer, id, user) } else { user.display_name }
