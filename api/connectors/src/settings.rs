@@ -35,7 +35,7 @@ pub(crate) fn default_rules() -> SyncRules {
         excluded: Vec::new(),
         hidden_files: false,
         system_files: false,
-        permissions: false,
+        permissions: true,
         versions: false,
         identity_matching: IdentityMatching::Email,
     }

@@ -198,7 +198,7 @@ impl Admin {
         let share = text(&self.call(201, "POST", "/shares", share)["id"]).to_owned();
         let own = json!({
             "name": name, "target_share_id": share,
-            "sync_interval_minutes": 0, "watch_changes": false,
+            "sync_interval_minutes": 0, "watch_changes": false, "sync_permissions": false,
         });
         let created = self.call(201, "POST", routes, merged(merged(source, &own), &settings));
         Connector { path: format!("{routes}/{}", text(&created["id"])), share }

@@ -106,7 +106,7 @@ macro_rules! connector {
             pub base_path: String,
             /// The current path of the folder in the share. Empty for its root.
             pub target_path: String,
-            /// Imports the source's permissions. Off by default.
+            /// Imports the source's permissions. On by default.
             pub sync_permissions: bool,
             /// Includes hidden files and names that start with a dot. Off by default.
             pub sync_hidden_files: bool,
