@@ -83,6 +83,8 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::MoveTakesOldVersions => ("move-takes-versions", "a move leaves no old version behind"),
         Bug::MoveRevealsHistory => ("move-reveals-history", "a guest sees a moved file's past"),
         Bug::MovedItemStaysInReach => ("moved-in-reach", "a folder token reaches what moved out"),
+        Bug::IgnoreLinkCutoff => ("ignore-link-cutoff", "a used-up link shows later files"),
+        Bug::UnlistedUnscanned => ("unlisted-unscanned", "an unscanned version is not listed"),
         Bug::SkipGateForOldVersions => ("deliver-old-infected", "an old version skips the gate"),
         Bug::ForgetCopyScan => ("forget-copy-scan", "a copy is not queued for a virus scan"),
         Bug::WrongDecoding => {
@@ -164,13 +166,15 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
             options = Options { length_ms: 5_000, ..quiet(options) };
             options.workload.tenant_admins = 1;
         }
-        Bug::SkipGateForOldVersions | Bug::ForgetCopyScan => {
+        Bug::SkipGateForOldVersions | Bug::ForgetCopyScan | Bug::UnlistedUnscanned => {
             options = Options { length_ms: 10_000, ..quiet(options) };
             options.workload.antivirus = true;
         }
         Bug::ForgetBrandColor => options.workload.tenants = true,
         Bug::StaleJobHolder => options.workload.jobs = true,
-        Bug::UncheckedLinkCap | Bug::MergeDroppedFolders => options.workload.links = true,
+        Bug::UncheckedLinkCap | Bug::MergeDroppedFolders | Bug::IgnoreLinkCutoff => {
+            options.workload.links = true
+        }
         Bug::DropCommitAttributes => options.workload.attributes = true,
         Bug::MovedItemStaysInReach => options.workload.folder_tokens = true,
         Bug::MoveTakesOldVersions => options.workload.recovery = true,

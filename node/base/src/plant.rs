@@ -132,10 +132,14 @@ pub enum Bug {
     WrongDecoding,
     /// The failure domains of a cluster with zones are its nodes.
     CountNodesAsZones,
+    /// A link that is used up shows its visitors later files.
+    IgnoreLinkCutoff,
+    /// A version that could not be scanned is missing from the administrators' list.
+    UnlistedUnscanned,
 }
 
 impl Bug {
-    pub const ALL: [Self; 63] = [
+    pub const ALL: [Self; 65] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -199,6 +203,8 @@ impl Bug {
         Self::ForgetCopyScan,
         Self::WrongDecoding,
         Self::CountNodesAsZones,
+        Self::IgnoreLinkCutoff,
+        Self::UnlistedUnscanned,
     ];
 }
 

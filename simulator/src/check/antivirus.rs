@@ -14,7 +14,7 @@ use crate::history::ScanEvent;
 use crate::options::Options;
 
 const STATED_IN: &str = "deploy/manual/admin/antivirus.md";
-/// Outlasts the largest clock skew, during which the claim of a dead node does not expire.
+/// Outlasts the largest clock skew. Below feature level 7, the claim of a dead node lasts as long.
 const DRAINED_WITHIN: Duration = Duration::from_secs(900);
 /// A shorter wait for runs in which unreadable content may stay in the queue.
 const LOSSY_WITHIN: Duration = Duration::from_secs(30);
@@ -43,7 +43,7 @@ fn inspect(tables: &dyn Reader) -> Result<Option<Vec<String>>, TableError> {
                 missed.push(format!("{file} has no verdict for version {number}"));
             }
             Some(state) if !state.is_due() && state.needs_request(false) => {
-                missed.push(format!("{file} is not listed for its infected version {number}"));
+                missed.push(format!("{file} is not listed for its version {number}"));
             }
             _ => {}
         }
@@ -75,7 +75,7 @@ pub(super) async fn check(cluster: &Cluster, options: &Options) -> Vec<Violation
 
 fn missed_scan(what: String) -> Violation {
     Violation {
-        guarantee: "every version gets a verdict, and every infected one is listed",
+        guarantee: "every version gets a verdict, and every infected or unscanned one is listed",
         stated_in: STATED_IN,
         trace_keys: what.split(' ').take(1).chain(["scanning o"]).map(str::to_owned).collect(),
         what,

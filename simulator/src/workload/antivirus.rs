@@ -19,10 +19,13 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const RESCAN_AFTER: Duration = Duration::from_secs(24 * 3_600);
 /// How often a round asks for a verdict before it gives up.
 const POLLS_MAX: usize = 6;
+/// Some files of the other workloads are larger, and so are not scanned.
+const SCANNED_BYTES_MAX: u64 = 4_096;
 
 /// Keeps scanning on for most of the run, and leaves the scanner working.
 pub(crate) async fn operate(actor: Actor) {
     let (cluster, mut is_on) = (&actor.client.cluster, false);
+    cluster.scanner().set_bytes_max(SCANNED_BYTES_MAX);
     while actor.pause().await {
         let Some(&node) = actor.pick(&cluster.nodes()) else { return };
         match if is_on { actor.range(1, 16) } else { 0 } {

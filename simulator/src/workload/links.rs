@@ -30,11 +30,11 @@ pub(crate) async fn run(owner: JsonClient, creator: JsonClient) {
     let Some(fixture) = Box::pin(set_up(owner, creator)).await else { return };
     // A round ends early when a request is given up, or the tenant has turned links off.
     while fixture.owner.actor().pause().await {
-        match fixture.owner.draw_below(3) {
+        let level = fixture.owner.actor().shared.upgrade().level;
+        match fixture.owner.draw_below(4) {
             0 => Box::pin(fixture.race()).await,
-            1 if fixture.owner.actor().shared.upgrade().level >= feature::LINK_SENDERS => {
-                Box::pin(fixture.drop_folders()).await
-            }
+            1 if level >= feature::LINK_SENDERS => Box::pin(fixture.drop_folders()).await,
+            2 if level >= feature::USED_UP_LINKS => Box::pin(fixture.use_up()).await,
             _ => Box::pin(fixture.withdraw()).await,
         };
     }
@@ -111,11 +111,49 @@ impl Fixture {
         if self.owner.actor().happens(0.6) {
             return self.get(path, None).await;
         }
-        let auth = Request::json(Method::POST, format!("{public}/auth"), &json!({}));
-        let session = self.owner.send(&auth).await.text("session_token")?;
-        let cookie = Some(format!("scaidrive_link={session}"));
+        let cookie = Some(self.open_session(public).await?);
         let first = self.get(path.clone(), cookie.clone()).await;
         first.or(self.get(path, cookie).await)
+    }
+
+    /// A visitor takes a link's only download, and then lists a folder that has a later file.
+    async fn use_up(&self) -> Option<()> {
+        let name = self.owner.unique("capped");
+        let folder = self.upload(&format!("{name}/a")).await?;
+        let body = json!({
+            "resource_type": "folder", "resource_id": folder, "share_id": self.share,
+            "link_type": "DOWNLOAD", "max_downloads": 1,
+        });
+        let created = self.owner.change(Method::POST, "/external/links", &body).await;
+        let (link, public) = (created.text("id")?, format!("/external/{}", created.text("token")?));
+        let cookie = Some(self.open_session(&public).await?);
+        self.get(format!("{public}/content?path=/a"), cookie.clone()).await?;
+        self.upload(&format!("{name}/later")).await?;
+        let listing = self.owner.send(&Request { cookie, ..Request::get(public + "/items") }).await;
+        for name in listing.each("items", "name") {
+            let (link, what) = (link.clone(), name.to_owned());
+            self.note(LinkEvent::Shown { link, what, is_allowed: name == "a" });
+        }
+        Some(())
+    }
+
+    /// Returns the folder of the new file.
+    async fn upload(&self, path: &str) -> Option<String> {
+        let items = json!([{"client_ref": "a", "path": path}]);
+        let fields = [
+            ("items", "application/json", Bytes::from(items.to_string())),
+            ("content", "application/octet-stream", Bytes::from(path.to_owned())),
+        ];
+        let batch = multipart(format!("/files/batch?share_id={}", self.share), &fields);
+        let key = self.owner.unique("links").replace(' ', "-");
+        let sent = self.owner.send(&batch.with_key(key)).await;
+        Some(sent.body["results"][0]["file"]["folder_id"].as_str()?.to_owned())
+    }
+
+    /// Returns the cookie of a new visitor.
+    async fn open_session(&self, public: &str) -> Option<String> {
+        let auth = Request::json(Method::POST, format!("{public}/auth"), &json!({}));
+        Some(format!("scaidrive_link={}", self.owner.send(&auth).await.text("session_token")?))
     }
 
     /// Three visitors send a folder of the same name at once, each in two requests.

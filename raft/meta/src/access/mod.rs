@@ -30,6 +30,7 @@ mod overrides;
 #[cfg(test)]
 mod tests;
 
+use node_base::plant::{self, Bug};
 use node_base::{GroupId, Permission, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId};
 use raft_schema::actor::{Actor, LinkVisitor};
 use raft_schema::caller::{Scope, Scopes, TokenLimit, UserCaller};
@@ -106,6 +107,7 @@ impl Viewer {
             None => false,
         };
         let cutoff = match &actor {
+            Actor::Link(_) if plant::on(Bug::IgnoreLinkCutoff) => None,
             Actor::Link(visitor) => table::get::<LinkCutoffs>(tables, &(key.0, visitor.link))?,
             Actor::User(_) | Actor::System(_) | Actor::Connector(_) => None,
         };

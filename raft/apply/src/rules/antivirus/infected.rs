@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use node_base::plant::{self, Bug};
 use node_base::{FileId, Permission, TenantId, UserId, feature};
 use raft_meta::query::antivirus::{self as query, Finding, ListedVersion};
 use raft_schema::chain::Chain;
@@ -111,7 +112,7 @@ fn list_unscanned(
     key: (TenantId, FileId, u32),
     is_unscanned: bool,
 ) -> Result<(), TableError> {
-    if txn.level()? < feature::UNSCANNED_RELEASE {
+    if txn.level()? < feature::UNSCANNED_RELEASE || plant::on(Bug::UnlistedUnscanned) {
         return Ok(());
     }
     match (is_unscanned, table::has::<UnscannedVersions>(txn.reader(), &key)?) {
