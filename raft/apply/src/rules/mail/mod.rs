@@ -236,7 +236,7 @@ pub(crate) fn report_security_change(
     key: AccountKey,
     change: SecurityChange,
 ) -> Result<(), TableError> {
-    if txn.level()? < feature::WAITING_MAIL || super::import::is_active(txn) {
+    if txn.level()? < feature::SECURITY_MAIL || super::import::is_active(txn) {
         return Ok(());
     }
     let row = table::get::<Users>(txn.reader(), &key)?;
