@@ -85,6 +85,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::MovedItemStaysInReach => ("moved-in-reach", "a folder token reaches what moved out"),
         Bug::IgnoreLinkCutoff => ("ignore-link-cutoff", "a used-up link shows later files"),
         Bug::UnlistedUnscanned => ("unlisted-unscanned", "an unscanned version is not listed"),
+        Bug::KeepStalledScans => ("keep-stalled-scans", "a scan's claim waits for log time"),
         Bug::SkipGateForOldVersions => ("deliver-old-infected", "an old version skips the gate"),
         Bug::ForgetCopyScan => ("forget-copy-scan", "a copy is not queued for a virus scan"),
         Bug::WrongDecoding => {
@@ -169,6 +170,9 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         Bug::SkipGateForOldVersions | Bug::ForgetCopyScan | Bug::UnlistedUnscanned => {
             options = Options { length_ms: 10_000, ..quiet(options) };
             options.workload.antivirus = true;
+        }
+        Bug::KeepStalledScans => {
+            return Run { bug: Some(bug), ..crate::scenario::scans_after_clock_ahead(seed) };
         }
         Bug::ForgetBrandColor => options.workload.tenants = true,
         Bug::StaleJobHolder => options.workload.jobs = true,

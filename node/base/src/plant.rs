@@ -136,10 +136,12 @@ pub enum Bug {
     IgnoreLinkCutoff,
     /// A version that could not be scanned is missing from the administrators' list.
     UnlistedUnscanned,
+    /// The claim of a virus scan never ends while log time stands still.
+    KeepStalledScans,
 }
 
 impl Bug {
-    pub const ALL: [Self; 65] = [
+    pub const ALL: [Self; 66] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -205,6 +207,7 @@ impl Bug {
         Self::CountNodesAsZones,
         Self::IgnoreLinkCutoff,
         Self::UnlistedUnscanned,
+        Self::KeepStalledScans,
     ];
 }
 

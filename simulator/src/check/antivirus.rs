@@ -2,7 +2,7 @@
 //! have ended, every version gets a verdict, and the administrators' list has every infected one.
 
 use node_assembly::Ops;
-use node_base::Duration;
+use node_base::{Duration, feature};
 use raft_meta::query::{antivirus, log_time};
 use raft_meta::table::antivirus::{ScanClaims, ScanSubject};
 use raft_meta::table::item::Versions;
@@ -14,8 +14,9 @@ use crate::history::ScanEvent;
 use crate::options::Options;
 
 const STATED_IN: &str = "deploy/manual/admin/antivirus.md";
-/// Outlasts the largest clock skew. Below feature level 7, the claim of a dead node lasts as long.
-const DRAINED_WITHIN: Duration = Duration::from_secs(900);
+const DRAINED_WITHIN: Duration = Duration::from_secs(120);
+/// Below feature level 7, the claim of a dead node can last as long as the largest clock skew.
+const SKEWED_WITHIN: Duration = Duration::from_secs(900);
 /// A shorter wait for runs in which unreadable content may stay in the queue.
 const LOSSY_WITHIN: Duration = Duration::from_secs(30);
 
@@ -60,7 +61,9 @@ pub(super) async fn check(cluster: &Cluster, options: &Options) -> Vec<Violation
         return Vec::new();
     }
     let may_lose = cluster.may_lose_bytes();
-    let end = cluster.now() + if may_lose { LOSSY_WITHIN } else { DRAINED_WITHIN };
+    let is_old = cluster.supported_levels().iter().any(|it| *it < feature::PENDING_DELIVERY);
+    let within = if is_old { SKEWED_WITHIN } else { DRAINED_WITHIN };
+    let end = cluster.now() + if may_lose { LOSSY_WITHIN } else { within };
     while cluster.now() < end {
         let read = |ops: Ops| async move { ops.read_linearizable(inspect).await };
         if let Some(Ok(Some(missed))) = Box::pin(cluster.inspect(cluster.nodes()[0], read)).await {

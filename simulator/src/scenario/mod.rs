@@ -10,6 +10,8 @@ mod voters;
 use crate::options::{DamageLimit, Members, Options, Rates, Seed, Workload};
 use crate::run::{Run, RunResult};
 
+pub(crate) use timing::scans_after_clock_ahead;
+
 pub(crate) struct Scenario {
     pub(crate) name: &'static str,
     pub(crate) title: &'static str,
@@ -87,6 +89,11 @@ pub(crate) const ALL: &[Scenario] = &[
         name: "signed-in-ahead-of-time",
         title: "one of three clocks is eight minutes ahead: all nodes accept that node's tokens",
         runs: timing::sign_in_with_clock_ahead,
+    },
+    Scenario {
+        name: "scans-after-a-clock-ahead",
+        title: "the only clock is ten minutes ahead and is corrected: no virus scan waits for it",
+        runs: || (1..=3).map(Seed).map(scans_after_clock_ahead).collect(),
     },
 ];
 

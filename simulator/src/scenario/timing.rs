@@ -2,7 +2,7 @@
 
 use node_base::NodeId;
 
-use super::fault_free;
+use super::{fault_free, files_only};
 use crate::fault::{Plan, PlannedFault};
 use crate::options::Seed;
 use crate::run::Run;
@@ -31,4 +31,15 @@ pub(super) fn sign_in_with_clock_ahead() -> Vec<Run> {
     // Clients sign in on node 1 first.
     let plan = Plan(vec![PlannedFault::clock(0, NodeId(1), (0, 20_000), 480_000)]);
     vec![Run { plan, ..Run::of(fault_free(Seed(1), 3, 20_000)) }]
+}
+
+/// Found by seed 24.348: log time stood still after the clock was corrected, so the claim of a scan
+/// did not end, and others could not download the file.
+pub(crate) fn scans_after_clock_ahead(seed: Seed) -> Run {
+    let mut options = files_only(seed, 1, 20_000);
+    options.workload.antivirus = true;
+    (options.workload.uploaders, options.workload.pause_ms_max) = (1, 500);
+    options.workload.file_bytes_max = 10_000;
+    let plan = Plan(vec![PlannedFault::clock(0, NodeId(1), (2_000, 2_000), 600_000)]);
+    Run { plan, ..Run::of(options) }
 }

@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::stream::{self, StreamExt, TryStreamExt};
+use node_base::plant::{self, Bug};
 use node_base::{Duration, feature};
 use raft_meta::Reader;
 use raft_meta::command::antivirus::{
@@ -284,7 +285,9 @@ impl Worker<'_> {
         loop {
             self.ops.world.sleep(SCAN_LEASE).await;
             let read = self.ops.read_local(|tables| {
-                if level::active(tables)? < feature::PENDING_DELIVERY {
+                if level::active(tables)? < feature::PENDING_DELIVERY
+                    || plant::on(Bug::KeepStalledScans)
+                {
                     return Ok(Vec::new());
                 }
                 table::all::<ScanClaims>(tables, &())
