@@ -170,6 +170,7 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         Bug::SkipGateForOldVersions | Bug::ForgetCopyScan | Bug::UnlistedUnscanned => {
             options = Options { length_ms: 10_000, ..quiet(options) };
             options.workload.antivirus = true;
+            options.workload.uploaders = u64::from(bug == Bug::UnlistedUnscanned);
         }
         Bug::KeepStalledScans => {
             return Run { bug: Some(bug), ..crate::scenario::scans_after_clock_ahead(seed) };
