@@ -7,7 +7,6 @@
 mod address;
 mod exchange;
 mod inspect;
-mod lzma;
 mod probe;
 mod reply;
 mod seven_zip;

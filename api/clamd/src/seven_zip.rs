@@ -3,15 +3,16 @@
 //! The header that lists them is at the archive's end, and is usually compressed itself. The format
 //! is that of 7-Zip's `7zFormat.txt`.
 
+use std::io::Read;
 use std::ops::Range;
 
-use crate::lzma;
+use lzma_rust2::LzmaReader;
 
 pub(crate) const SIGNATURE: &[u8] = b"7z\xbc\xaf\x27\x1c";
 const START_BYTES: u64 = 32;
 /// The most bytes that are kept of an archive's end, and that its header is unpacked to. The header
 /// of 10,000 files, which is as many as `clamd` scans by default, needs less.
-const HEADER_BYTES_MAX: usize = 4 << 20;
+const HEADER_BYTES_MAX: u32 = 4 << 20;
 const LZMA: &[u8] = &[3, 1, 1];
 /// `clamd` reports this method as encryption.
 const AES: &[u8] = &[6, 0xf1, 7, 1];
@@ -34,7 +35,7 @@ impl Tail {
         let data_start = offset + START_BYTES;
         let header_start = data_start.checked_add(field(12)?)?;
         let end = header_start.checked_add(field(20)?)?;
-        let kept = end.saturating_sub(HEADER_BYTES_MAX as u64).max(data_start)..end;
+        let kept = end.saturating_sub(HEADER_BYTES_MAX.into()).max(data_start)..end;
         Some(Self { data_start, header_start, kept, bytes: Vec::new() })
     }
 
@@ -59,7 +60,7 @@ impl Tail {
 
     fn has_known_methods(&self) -> Option<bool> {
         let mut header = Fields(self.bytes_from(self.header_start)?);
-        let unpacked;
+        let mut unpacked = Vec::new();
         // The header may only describe the stream that holds the real one.
         if header.skip(0x17) {
             let (position, coders) = header.streams()?;
@@ -68,9 +69,16 @@ impl Tail {
             }
             let [Coder { method: LZMA, properties }] = coders[..] else { return None };
             header.skip(0x0c).then_some(())?;
-            let length = usize::try_from(header.number()?).ok()?.min(HEADER_BYTES_MAX);
+            let length = header.number()?;
             let packed = self.bytes_from(self.data_start.checked_add(position)?)?;
-            unpacked = lzma::decode(packed, *properties.first()?, length)?;
+            let reader = LzmaReader::new_with_props(
+                packed,
+                length,
+                *properties.first()?,
+                HEADER_BYTES_MAX,
+                None,
+            );
+            reader.ok()?.take(HEADER_BYTES_MAX.into()).read_to_end(&mut unpacked).ok()?;
             header = Fields(&unpacked);
         }
         header.skip(0x01).then_some(())?;
