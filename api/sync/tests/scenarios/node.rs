@@ -70,6 +70,10 @@ impl Node {
         let start = Start { data_dirs, ..self.server.kill() };
         let restored = start.form(&["restore", "--from", &backups]);
         assert_eq!(restored.code, Some(0), "{}", restored.errors);
-        Self { server: start.ready(), ..self }
+        let server = start.ready();
+        // An unencrypted backup has no signing keys.
+        self.owner.set_token(server.token("owner@example.com"));
+        self.member.set_token(server.token("ann@example.com"));
+        Self { server, ..self }
     }
 }
