@@ -558,6 +558,7 @@ fn trees(snapshot: &Snapshot, source: &SourceTree) -> Trees {
         remote: snapshot.items.iter().map(|(path, item)| (path.clone(), remote(item))).collect(),
         base: snapshot.records.iter().map(|(path, row)| (path.clone(), base(row))).collect(),
         blocked: source.problems.keys().cloned().collect(),
+        keeps_numbers: true,
         ..Trees::default()
     };
     trees.local.remove("");

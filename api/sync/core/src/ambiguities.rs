@@ -32,7 +32,8 @@ pub fn ambiguities(trees: &Trees, options: &Options) -> Vec<Ambiguity> {
         matching.base_of(path).map(|it| &trees.base[it]),
     ) {
         (Local::File(now), Some(Base::File(was))) => {
-            was.stamp.inode != now.stamp.inode || !looks_unchanged(was.stamp, now.stamp)
+            !matching.is_same_file(was.stamp.inode, now.stamp.inode)
+                || !looks_unchanged(was.stamp, now.stamp)
         }
         (_, was) => was.is_none(),
     };

@@ -86,7 +86,7 @@ pub fn departures(trees: &Trees, options: &Options) -> Vec<Departure> {
         let (Base::File(base), Local::File(file)) = (base, local) else { continue };
         if at != path && is_backup_path(at, path) {
             found.push(departure(Cause::SetAside));
-        } else if file.stamp.inode != base.stamp.inode {
+        } else if !matching.is_same_file(base.stamp.inode, file.stamp.inode) {
             found.push(departure(Cause::Superseded));
         }
         let is_current = matches!(remote, Some(Remote::File(remote)) if current(remote, base));

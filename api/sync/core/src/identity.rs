@@ -2,16 +2,18 @@
 //!
 //! The evidence is used in order of strength: the steps of a save, the inode with its birth time,
 //! equal content, the children of a folder, and the position. It must be strong, because an item's
-//! external links serve whatever takes its identity.
+//! external links serve whatever takes its identity. Inodes are no evidence on a disk that has
+//! numbered its items anew.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::save_names::{is_backup_of, is_derived_from, is_temporary};
 
-use crate::evidence::{Evidence, evidence};
+use crate::evidence::{Evidence, evidence, looks_unchanged};
 use crate::names;
 use crate::options::Options;
+use crate::renumbering::witnesses;
 use crate::tree::{Base, Inode, Local, Trees, below, is_within, join, split};
 
 /// How many missing files of the same size a new file is compared with, on each side of its path.
@@ -20,7 +22,18 @@ const NEIGHBOURS: usize = 2;
 /// Pairs of a new local file and a missing base file that may have the same content. The caller
 /// compares them and puts those that do into [`Trees::copies`].
 pub fn possible_copies(trees: &Trees, options: &Options) -> Vec<(String, String)> {
-    let mut matching = Matching::by_inode(trees, options);
+    let in_place = Matching::in_place(trees, options);
+    let witnesses = witnesses(trees, &in_place.missing);
+    let mut pairs = BTreeSet::from_iter(witnesses.iter().flat_map(|it| it.comparisons()));
+    if !witnesses.is_empty() {
+        pairs.extend(unmatched_pairs(in_place.clone().with_inodes(true)));
+    }
+    pairs.extend(unmatched_pairs(in_place.with_inodes(false)));
+    pairs.into_iter().collect()
+}
+
+fn unmatched_pairs(mut matching: Matching<'_>) -> Vec<(String, String)> {
+    let trees = matching.trees;
     if matching.new.is_empty() || matching.missing.is_empty() {
         return Vec::new();
     }
@@ -72,9 +85,14 @@ pub fn companions<'t>(trees: &'t Trees, path: &str) -> Vec<&'t str> {
 }
 
 /// Which base entry each local entry is.
+#[derive(Clone)]
 pub(crate) struct Matching<'a> {
     trees: &'a Trees,
     policy: names::Folding,
+    /// If two spellings of a name can exist side by side here: when the previous scan began.
+    spellings_since: Option<i64>,
+    /// The disk has numbered its items anew.
+    is_renumbered: bool,
     /// Local path to base path, except for entries that kept both path and inode.
     found: BTreeMap<&'a str, &'a str>,
     /// Local paths without a match.
@@ -87,7 +105,9 @@ pub(crate) struct Matching<'a> {
 
 impl<'a> Matching<'a> {
     pub(crate) fn of(trees: &'a Trees, options: &Options) -> Self {
-        let mut matching = Self::by_inode(trees, options);
+        let in_place = Self::in_place(trees, options);
+        let is_renumbered = witnesses(trees, &in_place.missing).iter().any(|it| it.confirms(trees));
+        let mut matching = in_place.with_inodes(is_renumbered);
         if !matching.new.is_empty() && !matching.missing.is_empty() {
             matching.match_copies();
             matching.match_children();
@@ -116,7 +136,13 @@ impl<'a> Matching<'a> {
         self.missing.contains(base)
     }
 
-    fn by_inode(trees: &'a Trees, options: &Options) -> Self {
+    /// Whether a file may be the very one that was synced, and not a replacement.
+    pub(crate) fn is_same_file(&self, was: Inode, now: Inode) -> bool {
+        was == now || self.is_renumbered && was.born == now.born
+    }
+
+    /// Matches the entries that kept both path and inode.
+    fn in_place(trees: &'a Trees, options: &Options) -> Self {
         let (mut new, mut missing) = (BTreeSet::new(), BTreeSet::new());
         let mut bases = trees.base.iter().peekable();
         for (path, local) in &trees.local {
@@ -131,14 +157,25 @@ impl<'a> Matching<'a> {
             }
         }
         missing.extend(bases.map(|(path, _)| path.as_str()));
-        let policy = options.collision_policy();
-        let mut matching =
-            Self { trees, policy, found: BTreeMap::new(), new, missing, backups: BTreeSet::new() };
-        matching.match_set_aside();
-        if !matching.missing.is_empty() {
-            matching.match_inodes();
+        Self {
+            trees,
+            policy: options.collision_policy(),
+            spellings_since: (!options.folds_case).then(|| options.last_scan.unwrap_or(i64::MIN)),
+            is_renumbered: false,
+            found: BTreeMap::new(),
+            new,
+            missing,
+            backups: BTreeSet::new(),
         }
-        matching
+    }
+
+    fn with_inodes(mut self, is_renumbered: bool) -> Self {
+        self.is_renumbered = is_renumbered;
+        self.match_set_aside();
+        if !self.missing.is_empty() && !is_renumbered {
+            self.match_inodes();
+        }
+        self
     }
 
     fn pair(&mut self, local: &'a str, base: &'a str) {
@@ -310,7 +347,12 @@ impl<'a> Matching<'a> {
         let slots: BTreeMap<_, &str> =
             vanished.map(|path| (slot(split(path).0, path), *path)).collect();
         for local in self.new.clone() {
-            let respelled = || slots.get(&slot(self.base_of(split(local).0)?, local)).copied();
+            // An entry that was here before, and left out for its name, has replaced nothing.
+            let born = self.trees.local[local].inode().born;
+            let is_new = self.spellings_since.is_none_or(|scan| born != 0 && born >= scan);
+            let respelled = || {
+                slots.get(&slot(self.base_of(split(local).0)?, local)).copied().filter(|_| is_new)
+            };
             if let Some(base) = self.position(local).or_else(respelled) {
                 self.pair(local, base);
             }
@@ -347,10 +389,14 @@ impl<'a> Matching<'a> {
 
 /// Whether the base entry `from` is the local entry `to`.
 fn is_renamed(trees: &Trees, from: &str, to: &str) -> bool {
+    // Two folders that seem to have swapped their names may only have swapped their numbers.
+    let is_swap = trees.local.contains_key(from) && trees.base.contains_key(to);
     let has_child = || {
         below(&trees.base, from).skip(1).any(|(path, was)| {
             let now = trees.local.get(&format!("{to}{}", &path[from.len()..]));
-            !was.is_folder() && now.is_some_and(|it| was.inode().may_be(it.inode()))
+            let (Base::File(was), Some(Local::File(now))) = (was, now) else { return false };
+            was.stamp.inode.may_be(now.stamp.inode)
+                && (!is_swap || looks_unchanged(was.stamp, now.stamp))
         })
     };
     match evidence((from, &trees.base[from]), (to, &trees.local[to])) {

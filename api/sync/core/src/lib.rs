@@ -27,6 +27,7 @@ mod options;
 mod plan;
 mod predecessors;
 mod questions;
+mod renumbering;
 mod slices;
 mod step;
 mod tree;

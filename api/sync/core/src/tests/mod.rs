@@ -1,6 +1,7 @@
 //! The planner against a model of a folder and a server.
 
 mod crossings;
+mod evidence;
 mod folding;
 mod guard;
 mod model;

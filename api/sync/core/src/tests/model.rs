@@ -158,6 +158,18 @@ impl Model {
         }
     }
 
+    /// Gives the items each other's inode numbers, as a new mount may.
+    pub(crate) fn renumber(&mut self, shift: usize) {
+        let mut numbers = Vec::from_iter(self.here.values().filter_map(Here::inode));
+        let shift = shift % numbers.len();
+        numbers.rotate_left(shift);
+        let inodes = self.here.values_mut().filter_map(|here| match here {
+            Here::Folder { inode } | Here::File { inode, .. } => Some(inode),
+            Here::Link => None,
+        });
+        inodes.zip(numbers).for_each(|(inode, number)| *inode = number);
+    }
+
     pub(crate) fn remove_here(&mut self, path: &str) {
         remove_subtree(&mut self.here, path);
     }
