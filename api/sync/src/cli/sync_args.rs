@@ -49,8 +49,8 @@ pub(crate) struct SyncArguments {
     /// Merge both sides as in a first sync: download what is missing and delete nothing
     #[arg(long, requires = "once")]
     pub(crate) merge: bool,
-    /// What to do with a local move that changes who can see an item, or who owns it [default: ask
-    /// on a terminal, otherwise allow]
+    /// What to do with a move that changes who can see an item, or who owns it [default: ask, but
+    /// without a terminal your own moves are allowed]
     #[arg(long, value_enum, value_name = "ACTION")]
     pub(crate) moves: Option<MovesArgument>,
 }

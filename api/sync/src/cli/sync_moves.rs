@@ -22,7 +22,8 @@ pub(crate) fn policy(arguments: &SyncArguments, output: Output, root: &Path) -> 
         Some(MovesArgument::Ask) => MovePolicy::Ask,
         Some(MovesArgument::Undo) => MovePolicy::Undo,
         None if is_attended && !is_service() => MovePolicy::Ask,
-        Some(MovesArgument::Allow) | None => MovePolicy::Allow,
+        Some(MovesArgument::Allow) => MovePolicy::Allow,
+        None => MovePolicy::Unattended,
     }
 }
 

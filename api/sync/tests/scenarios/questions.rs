@@ -234,3 +234,38 @@ async fn an_unsent_edit_follows_a_colleagues_move_to_new_readers_only_if_allowed
         assert_eq!(share.files().get("hr/pay").is_some_and(|it| it == b"edit"), !allow);
     }
 }
+
+async fn unattended(ann: &Person) -> Vec<MoveQuestion> {
+    ann.sync_with(|pair| pair.moves = MovePolicy::Unattended).await.1.questions
+}
+
+#[tokio::test]
+async fn unattended_sync_makes_an_own_move_unless_its_question_is_open() {
+    let (share, ann) = scene(&["a", "b"]).await;
+    ann.rename("a", "public/a");
+    let question = one_question(&ann, &["public/a"]).await;
+    ann.rename("b", "public/b");
+    assert_eq!(unattended(&ann).await[0].paths, ["public/a"]);
+    assert_eq!(on_server(&share), ["a", "public/b"]);
+    assert!(answer(&ann, &question, true));
+    assert_eq!(unattended(&ann).await, []);
+    assert_eq!(on_server(&share), ["public/a", "public/b"]);
+}
+
+#[tokio::test]
+async fn unattended_sync_takes_no_unsent_edit_to_new_readers() {
+    let (share, ann) = scene(&["edited", "plain/kept", "renamed", "untouched"]).await;
+    ann.write("edited", b"confidential");
+    ann.write("renamed", b"harmless");
+    share.rename("edited", "public/edited");
+    share.rename("renamed", "plain/renamed");
+    share.rename("untouched", "public/untouched");
+    let questions = unattended(&ann).await;
+    assert!(questions.len() == 1 && questions[0].is_incoming, "{questions:?}");
+    let (here, there) = (ann.files(), share.files());
+    assert_eq!(there["public/edited"], b"edited");
+    assert_eq!(there["plain/renamed"], b"harmless");
+    assert!(here["edited"] == b"confidential" && here.contains_key("public/untouched"));
+    ann.sync().await;
+    assert_eq!(share.files()["public/edited"], b"confidential");
+}

@@ -178,7 +178,7 @@ impl SyncedFolder {
             own_folders: host.own_folders()?,
             trash: registry.trash(&id),
             accept_deletions: false,
-            moves: MovePolicy::Allow,
+            moves: MovePolicy::Unattended,
             merge: false,
             slice_entries: SLICE_ENTRIES,
             memory: Memory { identity, neighbours, ..Memory::default() },

@@ -54,6 +54,8 @@ impl Pair {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MovePolicy {
     Ask,
+    /// Like `Ask`, but the user's own move goes ahead unless a question about it is open.
+    Unattended,
     Allow,
     Undo,
 }

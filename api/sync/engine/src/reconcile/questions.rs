@@ -64,7 +64,7 @@ impl Questions {
     ) -> Result<Verdict, Failure> {
         self.verdicts.remove(&drag.id);
         self.blocked.remove(&drag.id);
-        if pair.moves == MovePolicy::Allow || !self.differ(engine, &drag.from, &drag.to).await? {
+        if self.goes_unasked(pair, drag) || !self.differ(engine, &drag.from, &drag.to).await? {
             return Ok(Verdict::Allow);
         }
         let change = self.changes.get(&ends(&drag.from, &drag.to)).and_then(Option::as_ref);
@@ -81,6 +81,17 @@ impl Questions {
         };
         self.verdicts.insert(drag.id.clone(), (drag.clone(), verdict));
         Ok(verdict)
+    }
+
+    fn goes_unasked(&mut self, pair: &Pair, drag: &Drag) -> bool {
+        match pair.moves {
+            MovePolicy::Allow => true,
+            MovePolicy::Unattended if drag.kind == DragKind::Plain => {
+                let records = self.records.get_or_insert_with(|| store::read(&pair.host));
+                records.iter().all(|record| !record.items.contains(&drag.id))
+            }
+            MovePolicy::Ask | MovePolicy::Unattended | MovePolicy::Undo => false,
+        }
     }
 
     /// Judges a drag without using up its answer.
