@@ -106,6 +106,13 @@ impl<'a> Visit<'a> {
         match (here, there) {
             (true, true) => self.sync_metadata(path, local, remote, base),
             (true, false) => {
+                let is_marked =
+                    |it: &BaseFile| it.id == remote.id && it.executable != local.executable;
+                if base.is_some_and(is_marked) && remote.executable != Some(local.executable) {
+                    let (path, id, executable) =
+                        (path.to_owned(), remote.id.clone(), local.executable);
+                    self.step(Phase::Content, Step::MarkRemote { path, id, executable });
+                }
                 self.step(Phase::Content, Step::download(path, remote, Some(local.stamp)));
             }
             (false, true) if !base.is_some_and(|base| self.is_stale_local_backup(local, base)) => {

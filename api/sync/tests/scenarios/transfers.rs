@@ -345,3 +345,26 @@ async fn excluded_items_are_not_transferred() {
     let here: Vec<String> = ann.files().into_keys().collect();
     assert_eq!(here, ["a/target/x", "b.tmp", "c"]);
 }
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_colleagues_edit_does_not_undo_a_new_executable_bit() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    for name in ["tool", "text"] {
+        share.write(name, b"first");
+    }
+    ann.sync().await;
+    fs::set_permissions(ann.path("tool"), fs::Permissions::from_mode(0o755)).expect("marked");
+    for name in ["tool", "text"] {
+        share.write(name, b"the second");
+    }
+    ann.sync().await;
+    assert_synced(&ann, &share);
+    for (name, is_executable) in [("tool", true), ("text", false)] {
+        let mode = fs::metadata(ann.path(name)).expect("there").permissions().mode();
+        assert_eq!((mode & 0o100 != 0, share.is_executable(name)), (is_executable, is_executable));
+    }
+}

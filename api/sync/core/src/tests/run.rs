@@ -239,6 +239,8 @@ impl Model {
             | Step::DeleteLocalFolder { path }
             | Step::DeleteRemote { path, .. }
             | Step::Forget { path } => self.forget(path),
+            Step::MarkRemote { path, .. }
+                if self.content_here(path) != self.content_there(path) => {}
             _ => self.record(step.path()),
         }
     }

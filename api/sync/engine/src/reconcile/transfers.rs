@@ -217,8 +217,15 @@ impl Executor<'_> {
                 Step::Adopt { path } => self.edits.extend(self.adoption(path)),
                 Step::MarkLocal { path, executable } => self.mark_local(path, *executable),
                 Step::MarkRemote { path, id, executable } => {
-                    let context =
-                        JobContext { on_success: self.adoption(path), ..self.context(&[step]) };
+                    // Beside a download, the local file is not the server's version yet.
+                    let trees = &self.round.trees;
+                    let is_current = matches!(
+                        (trees.base.get(path), trees.remote.get(path)),
+                        (Some(Base::File(was)), Some(Remote::File(now)))
+                            if was.version_id == now.version_id
+                    );
+                    let on_success = self.adoption(path).filter(|_| is_current);
+                    let context = JobContext { on_success, ..self.context(&[step]) };
                     self.transfers.push(context, |engine| {
                         jobs::set_executable(engine.client, step.clone(), id.clone(), *executable)
                     });
