@@ -49,7 +49,7 @@ impl EventQueue {
         self.events.clear();
         let (folder, name) = Default::default();
         let kind = WatchEventKind::Overflow;
-        self.push(now, WatchEvent { folder, name, is_folder: false, kind });
+        self.push(now, WatchEvent { folder, name, is_folder: false, kind, rename: 0 });
     }
 }
 
@@ -112,7 +112,10 @@ impl Events {
             } else if !self.chance.happens(self.faults.silent_loss) {
                 let delay = self.chance.range(0..self.delay_max.as_micros() as u64);
                 let due = self.clock.now().after(Duration::from_micros(delay));
-                queue.push(due, WatchEvent { folder, name: name.to_owned(), is_folder, kind });
+                queue.push(
+                    due,
+                    WatchEvent { folder, name: name.to_owned(), is_folder, kind, rename: 0 },
+                );
             }
         }
     }

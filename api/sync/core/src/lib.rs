@@ -27,6 +27,7 @@ mod options;
 mod plan;
 mod predecessors;
 mod questions;
+mod rename_log;
 mod renumbering;
 mod slices;
 mod step;
@@ -49,6 +50,7 @@ pub use options::Options;
 pub use plan::{Plan, plan};
 pub use predecessors::Lineage;
 pub use questions::{Compare, Question, questions};
+pub use rename_log::RenameLog;
 pub use slices::{Deferred, Slices, fingerprint, select};
 pub use step::{Replaced, Step};
 pub use tree::{

@@ -74,7 +74,8 @@ impl Fixture {
     }
 
     fn deliver(&self, kind: WatchEventKind, path: &str) {
-        let event = WatchEvent { folder: WatchId(0), name: path.into(), is_folder: false, kind };
+        let event =
+            WatchEvent { folder: WatchId(0), name: path.into(), is_folder: false, kind, rename: 0 };
         self.source.0.lock().unwrap().push(event);
     }
 

@@ -35,6 +35,9 @@ pub struct WatchEvent {
     /// A late source need not know this.
     pub is_folder: bool,
     pub kind: WatchEventKind,
+    /// Equal in the two events of one rename, of which the old name comes first. 0 for other
+    /// events, and where the system does not pair them.
+    pub rename: u32,
 }
 
 /// A bounded queue of events.

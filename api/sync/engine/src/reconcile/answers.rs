@@ -40,9 +40,32 @@ pub(super) async fn identify(
     }
     let disk = |path: &str| pair.root.join(round.scan.on_disk(path));
     round.trees.copies.extend(saved_since(&pair.host, &round.trees, disk));
+    round.trees.copies.extend(reported_renames(pair, state, round)?);
     round.trees.moved_from =
         renames::sources(&pair.host, &pair.root, &round.scan, &round.trees, &left_at(state)?);
     Ok(())
+}
+
+/// Returns the local and base paths of the files whose rename the watcher saw. It forgets those
+/// that are synced or gone, so that a later file of that name is a new one.
+fn reported_renames(
+    pair: &Pair,
+    state: &State,
+    round: &Round,
+) -> Result<Vec<(String, String)>, StateError> {
+    let Some(watcher) = &pair.memory.watcher else { return Ok(Vec::new()) };
+    let (renames, mut found) = (watcher.renames(), Vec::new());
+    for (now, first) in renames.pairs() {
+        let view = state.view()?;
+        let exists =
+            |path: &str| pair.host.seen(&pair.root.join(round.scan.on_disk(path))).is_some();
+        if view.base(now)?.is_some() || view.base(first)?.is_none() || !exists(now) {
+            watcher.forget_rename(now);
+        } else if !exists(first) {
+            found.push((now.to_owned(), first.to_owned()));
+        }
+    }
+    Ok(found)
 }
 
 /// Returns what [`keep_folder_times`] has stored.

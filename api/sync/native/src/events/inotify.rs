@@ -52,6 +52,7 @@ fn convert(event: &Event<'_>) -> WatchEvent {
         name: OsStr::from_bytes(event.file_name().unwrap_or_default().to_bytes()).into(),
         is_folder: event.events().contains(ReadFlags::ISDIR),
         kind: kind.map_or(WatchEventKind::Attributes, |(_, kind)| *kind),
+        rename: event.cookie(),
     }
 }
 

@@ -27,7 +27,7 @@ pub(super) fn source() -> io::Result<Box<dyn EventSource>> {
 
 /// Returns an event that is about no single item.
 fn unnamed(folder: WatchId, kind: WatchEventKind) -> WatchEvent {
-    WatchEvent { folder, name: PathBuf::new(), is_folder: true, kind }
+    WatchEvent { folder, name: PathBuf::new(), is_folder: true, kind, rename: 0 }
 }
 
 fn push(events: &mut Vec<WatchEvent>, event: WatchEvent) {

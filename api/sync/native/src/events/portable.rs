@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use api_sync_engine::host::{EventSource, WatchEvent, WatchEventKind, WatchId};
 use futures_util::future::BoxFuture;
-use notify::event::ModifyKind;
+use notify::event::{ModifyKind, RenameMode};
 use notify::{Config, Event, EventKind, EventKindMask, RecommendedWatcher, RecursiveMode, Watcher};
 use tokio::sync::Notify;
 
@@ -29,7 +29,27 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn convert(folder: WatchId, root: &Path, event: notify::Result<Event>) -> Vec<WatchEvent> {
+/// Numbers renames. Windows reports the new name right after the old one; macOS does not pair them.
+#[derive(Default)]
+struct RenameNumbers {
+    last: u32,
+    is_open: bool,
+}
+
+impl RenameNumbers {
+    fn of(&mut self, kind: EventKind) -> u32 {
+        let is = |mode| kind == EventKind::Modify(ModifyKind::Name(mode));
+        let was_open = std::mem::replace(&mut self.is_open, is(RenameMode::From));
+        self.last = self.last.wrapping_add(self.is_open.into());
+        if self.is_open || was_open && is(RenameMode::To) { self.last } else { 0 }
+    }
+}
+
+fn convert(
+    (folder, root): (WatchId, &Path),
+    renames: &mut RenameNumbers,
+    event: notify::Result<Event>,
+) -> Vec<WatchEvent> {
     let Ok(event) = event else { return vec![unnamed(folder, WatchEventKind::Ended)] };
     let kind = match event.kind {
         _ if event.need_rescan() => return vec![unnamed(folder, WatchEventKind::Overflow)],
@@ -38,8 +58,9 @@ fn convert(folder: WatchId, root: &Path, event: notify::Result<Event>) -> Vec<Wa
         EventKind::Modify(ModifyKind::Metadata(_)) => WatchEventKind::Attributes,
         _ => WatchEventKind::Written,
     };
+    let rename = renames.of(event.kind);
     let events = event.paths.iter().map(|path| match path.strip_prefix(root) {
-        Ok(name) => WatchEvent { folder, name: name.to_owned(), is_folder: false, kind },
+        Ok(name) => WatchEvent { folder, name: name.to_owned(), is_folder: false, kind, rename },
         Err(_) => unnamed(folder, WatchEventKind::Ended),
     });
     events.collect()
@@ -53,8 +74,10 @@ impl EventSource for RecursiveSource {
     fn watch(&self, folder: &Path) -> io::Result<WatchId> {
         let (id, root) = (WatchId(self.next_id.fetch_add(1, Ordering::Relaxed)), folder.to_owned());
         let (events, arrived) = (Arc::clone(&self.events), Arc::clone(&self.arrived));
+        let mut renames = RenameNumbers::default();
         let handler = move |event: notify::Result<Event>| {
-            convert(id, &root, event).into_iter().for_each(|it| push(&mut lock(&events), it));
+            let converted = convert((id, &root), &mut renames, event);
+            converted.into_iter().for_each(|it| push(&mut lock(&events), it));
             arrived.notify_waiters();
         };
         let config =

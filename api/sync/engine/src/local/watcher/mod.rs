@@ -16,6 +16,7 @@ use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use api_sync_core::RenameLog;
 use node_base::NamePolicy;
 use node_world::Instant;
 use tokio::sync::Notify;
@@ -84,6 +85,25 @@ struct Known {
     selection: Selection,
     /// Something changed since the last scan began.
     has_changes: bool,
+    renames: RenameLog,
+    /// The number and the old path of a rename whose second event is still to come.
+    leaving: Option<(u32, String)>,
+}
+
+impl Known {
+    fn follow_renames(&mut self, event: &WatchEvent) {
+        if event.kind == WatchEventKind::Overflow {
+            (self.renames, self.leaving) = Default::default();
+        } else if event.rename != 0 && !event.is_folder {
+            let path = self.watches.path_of(event);
+            match (self.leaving.take(), path) {
+                (Some((number, from)), Some(to)) if number == event.rename => {
+                    self.renames.record(&from, &to);
+                }
+                (_, path) => self.leaving = path.map(|path| (event.rename, path)),
+            }
+        }
+    }
 }
 
 impl Watcher {
@@ -100,8 +120,9 @@ impl Watcher {
             Box::new(FolderWatches::new(Arc::clone(&source), policy))
         };
         let activity = Activity::new(source.is_late());
+        let (selection, renames) = Default::default();
         let known =
-            Known { activity, watches, selection: Selection::default(), has_changes: false };
+            Known { activity, watches, selection, has_changes: false, renames, leaving: None };
         Self { source, known: Mutex::new(known), drained: Notify::new() }
     }
 
@@ -124,6 +145,7 @@ impl Watcher {
         let known = &mut *self.known();
         let mut news = News::default();
         for event in self.source.drain() {
+            known.follow_renames(&event);
             if known.watches.record(&known.selection, &event) {
                 news.is_change = true;
                 news.is_loss |= is_loss(&event);
@@ -169,6 +191,15 @@ impl Watcher {
     pub fn has_foreign_change(&self) -> bool {
         self.news();
         self.known().activity.has_foreign_change()
+    }
+
+    /// Returns the renames that were reported, and that [`Self::forget_rename`] has not ended.
+    pub(crate) fn renames(&self) -> RenameLog {
+        self.known().renames.clone()
+    }
+
+    pub(crate) fn forget_rename(&self, path: &str) {
+        self.known().renames.forget(path);
     }
 
     /// Makes the next scan list every folder.
