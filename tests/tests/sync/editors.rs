@@ -154,3 +154,43 @@ fn vim_keeps_its_file_and_a_colleague_sees_that_it_is_open() {
         assert_eq!(ann.device.remote_tree().len(), 3, "both saves went to one copy");
     });
 }
+
+#[test]
+fn a_renamed_and_saved_document_keeps_its_restrictions_and_while_sync_watches_its_id() {
+    let home = tempfile::tempdir().unwrap();
+    let home = home.path();
+    let rows = |word: &str| (1..60).map(|n| format!("{word} {n},{}\n", n * word.len())).collect();
+    let [pay, menu]: [String; 2] = ["employee", "soup"].map(rows);
+    for (name, text) in [("edited", format!("{pay}bonus,5\n")), ("pay", pay), ("menu", menu)] {
+        fs::write(home.join(name).with_extension("csv"), text).unwrap();
+    }
+    for (format, is_watching) in [("xlsx", true), ("xlsx", false), ("ods", false)] {
+        let mut convert = libreoffice(home);
+        convert.args(["--convert-to", format, "pay.csv", "edited.csv", "menu.csv"]);
+        assert!(convert.status().unwrap().success());
+        let made = home.display();
+        with_team(&format!("cp {made}/pay.{format} .; echo 1 > other"), |ann, _| {
+            let remote = |name: &str| format!("Team:/{name}.{format}");
+            ann.device.client.run(&["acl", "inherit", &remote("pay"), "off", "--copy"]);
+            let id = ann.id(&remote("pay"));
+            ann.sync(&[]);
+            if is_watching {
+                ann.watch();
+            }
+            ann.shell(&format!(
+                "mv pay.{format} wages.{format}; cp {made}/edited.{format} lu4821x9kq.tmp
+                mv lu4821x9kq.tmp wages.{format}; cp {made}/menu.{format} ."
+            ));
+            if !is_watching {
+                ann.sync(&[]);
+            }
+            poll("both sides agree", || ann.device.local_tree() == ann.device.remote_tree());
+            let inherits = |name: &str| {
+                ann.device.client.json(&["acl", "list", &remote(name)])["inherit_from_parent"]
+                    == true
+            };
+            assert_eq!([inherits("wages"), inherits("menu")], [false, true], "{format}");
+            assert_eq!(ann.id(&remote("wages")) == id, is_watching);
+        });
+    }
+}

@@ -29,6 +29,7 @@ mod predecessors;
 mod questions;
 mod rename_log;
 mod renumbering;
+mod similarity;
 mod slices;
 mod step;
 mod tree;
@@ -51,6 +52,7 @@ pub use plan::{Plan, plan};
 pub use predecessors::Lineage;
 pub use questions::{Compare, Question, questions};
 pub use rename_log::RenameLog;
+pub use similarity::{Pieces, possible_successors};
 pub use slices::{Deferred, Slices, fingerprint, select};
 pub use step::{Replaced, Step};
 pub use tree::{

@@ -11,6 +11,7 @@ use crate::failure::Failure;
 use crate::reconcile::answers::consists_of;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
+use crate::reconcile::successors;
 use crate::remote::restrictions::Restrictions;
 use crate::state::records::DepartureRecord;
 use crate::state::{Edit, State, StateError};
@@ -123,13 +124,19 @@ impl History {
         if round.is_first {
             self.seen.clear();
         }
-        for departure in departures(&round.trees, options) {
-            let key = key(&departure);
-            let is_known = self.records.get(&key).is_some_and(|it| it.stage != Stage::Past);
-            self.seen.insert(key);
-            if is_known {
-                continue;
-            }
+        let mut new = departures(&round.trees, options);
+        self.seen.extend(new.iter().map(key));
+        new.retain(|it| self.records.get(&key(it)).is_none_or(|known| known.stage == Stage::Past));
+        let is_lost = |it: &&Departure| {
+            it.cause == Cause::Missing && it.ids().any(|id| self.restrictions.contains(id))
+        };
+        let vanished = Vec::from_iter(new.iter().filter(is_lost).cloned());
+        if !vanished.is_empty() {
+            let among = (vanished.as_slice(), &self.restrictions);
+            let found = Box::pin(successors::find((engine, pair, state), round, options, among));
+            found.await?.into_iter().for_each(|departure| self.add(departure, Vec::new()));
+        }
+        for departure in new {
             let (item, is_file) = (departure.base.id(), !departure.base.is_folder());
             for id in
                 departure.ids().filter(|id| self.restrictions.is_unlisted() && is_on_server(id))

@@ -30,6 +30,7 @@ mod round;
 pub(crate) mod running;
 mod server_steps;
 mod slice;
+mod successors;
 mod summaries;
 pub mod sync;
 mod transfers;

@@ -1,0 +1,98 @@
+//! Reads what the planner compares to find the new files with a vanished file's content.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use api_client::CallError;
+use api_sync_core::{Base, Departure, Options, Pieces, possible_successors};
+
+use crate::failure::{Failure, item_status};
+use crate::reconcile::pair::Pair;
+use crate::reconcile::round::Round;
+use crate::remote::restrictions::Restrictions;
+use crate::state::State;
+use crate::transfer::chunking;
+use crate::transfer::engine::Engine;
+
+/// A larger file is compared by its chunks, which needs no download.
+const READ_BYTES_MAX: usize = 32 << 20;
+/// The most vanished files, and the most new files, that one slice compares.
+const VANISHED_MAX: usize = 100;
+const NEW_MAX: usize = 1_000;
+/// The most bytes of new files whose pieces are in memory.
+const NEW_BYTES_MAX: u64 = 128 << 20;
+
+/// Returns a record for each new file that has most of the content of one of `vanished`.
+pub(super) async fn find(
+    (engine, pair, state): (&Engine, &Pair, &State),
+    round: &Round,
+    options: &Options,
+    (vanished, restrictions): (&[Departure], &Restrictions),
+) -> Result<Vec<Departure>, Failure> {
+    let candidates =
+        possible_successors(&round.trees, options, vanished, |id| restrictions.contains(id));
+    let candidates = Vec::from_iter(candidates.take(VANISHED_MAX));
+    let (mut read, mut room, mut found) = (BTreeMap::new(), NEW_BYTES_MAX, Vec::new());
+    for (departure, paths) in candidates {
+        let Base::File(was) = &departure.base else { continue };
+        let by_chunks = was.stamp.size > READ_BYTES_MAX as u64 / 2;
+        let mut old = Pieces::default();
+        if by_chunks {
+            let chunks = state.chunks(&departure.path)?.into_iter().flatten();
+            chunks.for_each(|chunk| old.add(&chunk.hash.0, chunk.size as usize));
+        } else {
+            let content = Box::pin(download(engine, &was.id)).await?;
+            old = engine.world.blocking(move || Pieces::of(&content)).await;
+        }
+        for path in paths {
+            let (local, key) = (&round.trees.local[path], (path, by_chunks));
+            if !read.contains_key(&key) && read.len() < NEW_MAX && room > 0 {
+                let disk = pair.root.join(round.scan.on_disk(path));
+                let (pieces, bytes) = read_local(engine, disk, by_chunks).await;
+                room = room.saturating_sub(bytes);
+                read.insert(key, pieces);
+            }
+            if read.get(&key).is_some_and(|new| old.resembles(new)) {
+                found.push(departure.clone().held_by(local));
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Returns the start of a file on the server, or nothing if that file is refused.
+async fn download(engine: &Engine, id: &str) -> Result<Vec<u8>, CallError> {
+    let mut download = match engine.client.content(id, None).await {
+        Err(error) if matches!(item_status(&error), Some(403 | 404 | 410 | 500)) => {
+            return Ok(Vec::new());
+        }
+        download => download?,
+    };
+    let mut content = Vec::new();
+    while content.len() < READ_BYTES_MAX
+        && let Some(bytes) = download.next().await?
+    {
+        content.extend_from_slice(&bytes);
+    }
+    Ok(content)
+}
+
+/// Also returns how many bytes were read at once. A file that cannot be read has no pieces, and
+/// cannot be uploaded either.
+async fn read_local(engine: &Engine, path: PathBuf, by_chunks: bool) -> (Pieces, u64) {
+    let host = engine.host.clone();
+    let read = move || {
+        let mut pieces = Pieces::default();
+        if by_chunks {
+            let _ = chunking::chunk_file(&host, &path, |group| {
+                group.iter().for_each(|(chunk, bytes)| pieces.add(&chunk.hash.0, bytes.len()));
+                true
+            });
+            return (pieces, 0);
+        }
+        let size = host.seen(&path).map_or(0, |it| it.stamp.size).min(READ_BYTES_MAX as u64);
+        let content = host.read_small(&path, size as usize).ok().flatten().unwrap_or_default();
+        (Pieces::of(&content), size)
+    };
+    engine.world.blocking(read).await
+}
