@@ -56,6 +56,9 @@ impl EventQueue {
 pub(crate) struct Events {
     pub(crate) queues: BTreeMap<u64, EventQueue>,
     pub(crate) faults: WatchFaults,
+    /// The number of renames so far, and whether the events that are raised now are those of one.
+    renames: u32,
+    is_renaming: bool,
     clock: World,
     chance: Chance,
     delay_max: Duration,
@@ -64,7 +67,8 @@ pub(crate) struct Events {
 impl Events {
     pub(crate) fn new(clock: World, seed: u64, delay_max: Duration) -> Self {
         let (queues, faults) = Default::default();
-        Self { queues, faults, clock, chance: Chance::new(seed, "watch events"), delay_max }
+        let chance = Chance::new(seed, "watch events");
+        Self { queues, faults, renames: 0, is_renaming: false, clock, chance, delay_max }
     }
 
     fn is_late(&self) -> bool {
@@ -76,6 +80,14 @@ impl Events {
         if let Some(link) = tree[item].link.as_ref().filter(|_| !tree[item].content.is_database) {
             self.raise_at(tree, item, link, kind);
         }
+    }
+
+    /// Reports both names of an item that is about to move. A late source does not pair them.
+    pub(crate) fn raise_rename(&mut self, tree: &Tree, item: ItemId, to: &Link) {
+        (self.renames, self.is_renaming) = (self.renames + 1, !self.is_late());
+        self.raise(tree, item, WatchEventKind::Removed);
+        self.raise_at(tree, item, to, WatchEventKind::MovedIn);
+        self.is_renaming = false;
     }
 
     pub(crate) fn raise_at(&mut self, tree: &Tree, item: ItemId, at: &Link, kind: WatchEventKind) {
@@ -105,6 +117,7 @@ impl Events {
     }
 
     fn deliver(&mut self, watched: ItemId, name: &Path, is_folder: bool, kind: WatchEventKind) {
+        let rename = if self.is_renaming { self.renames } else { 0 };
         for queue in self.queues.values_mut() {
             let Some(&folder) = queue.watches.get(&watched) else { continue };
             if queue.events.len() >= QUEUED_MAX || self.chance.happens(self.faults.overflow) {
@@ -114,7 +127,7 @@ impl Events {
                 let due = self.clock.now().after(Duration::from_micros(delay));
                 queue.push(
                     due,
-                    WatchEvent { folder, name: name.to_owned(), is_folder, kind, rename: 0 },
+                    WatchEvent { folder, name: name.to_owned(), is_folder, kind, rename },
                 );
             }
         }

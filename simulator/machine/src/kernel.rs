@@ -305,8 +305,7 @@ impl Kernel {
     fn relink(&mut self, relinks: &Relinks) {
         for (item, link) in relinks {
             if let Some(link) = link {
-                self.events.raise(&self.tree, *item, WatchEventKind::Removed);
-                self.events.raise_at(&self.tree, *item, link, WatchEventKind::MovedIn);
+                self.events.raise_rename(&self.tree, *item, link);
             }
             self.events.raise_departure(*item, link.is_none());
         }
