@@ -149,6 +149,11 @@ impl SimMachine {
         processes.into_values().for_each(process::ProcessState::announce_death);
     }
 
+    /// Gives the items below a folder each other's inode numbers, as a new mount of exFAT may.
+    pub fn renumber(&self, folder: &std::path::Path, chance: &Chance) {
+        self.kernel().tree.renumber(folder, chance);
+    }
+
     /// Limits the bytes that processes can add from now on. A [`User`] is never limited.
     pub fn set_free_bytes(&self, free: Option<u64>) {
         let mut kernel = self.kernel();

@@ -114,6 +114,18 @@ impl Tree {
         }
     }
 
+    pub(crate) fn renumber(&mut self, folder: &Path, chance: &Chance) {
+        let is_below = |id: &ItemId| {
+            self.path(*id).is_some_and(|path| path != folder && path.starts_with(folder))
+        };
+        let items = Vec::from_iter((0..self.items.len()).filter(is_below));
+        for (at, &item) in items.iter().enumerate().skip(1) {
+            let other = items[chance.range(0..at as u64 + 1) as usize];
+            let numbers = (self[other].inode.number, self[item].inode.number);
+            (self[item].inode.number, self[other].inode.number) = numbers;
+        }
+    }
+
     pub(crate) fn used_bytes(&self) -> u64 {
         let linked = self.items.iter().filter(|item| item.link.is_some());
         linked.map(|item| item.content.bytes().len() as u64).sum()

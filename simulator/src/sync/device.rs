@@ -218,6 +218,11 @@ impl Device {
     /// Kills the client, which saves the time of closing its databases at the end of a run.
     pub(super) fn kill(&self) {
         self.state().is_retired = true;
+        self.restart();
+    }
+
+    /// Kills the client. It starts again unless it is retired.
+    pub(super) fn restart(&self) {
         let process = self.state().process.take();
         process.iter().for_each(Process::kill);
     }

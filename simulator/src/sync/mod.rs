@@ -15,6 +15,7 @@ mod ledger;
 mod link;
 mod open_document;
 mod progress;
+mod remount;
 pub(crate) mod script;
 mod server;
 mod settle;
@@ -105,6 +106,9 @@ pub(crate) async fn run(cluster: &Cluster, run: &Run, options: SyncOptions) -> V
         if let Some(routine) = options.routine.filter(|_| violations.is_empty() && has_members) {
             violations
                 .extend(Box::pin(fixture.check_routine(routine, run.options.seed)).await.err());
+        }
+        if violations.is_empty() && has_members {
+            violations.extend(Box::pin(fixture.check_remounts()).await.err());
         }
     }
     fixture.users.devices.iter().for_each(|device| device.kill());
