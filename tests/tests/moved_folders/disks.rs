@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use serde_json::json;
-use tests::Ran;
+use serde_json::{Value, json};
+use tests::{Ran, wait};
 
 use super::{FILES, assert_continued, change_on_server, files, filled_share, remote_files};
 use super::{shell, start_app, sync, synced, wait_until_continued};
@@ -89,6 +89,37 @@ fn the_app_resumes_when_the_disk_of_the_folder_has_space_again() {
         shell(setup, "rm disk/filler");
         setup.wait_for_local("disk/team/edited", "by a colleague");
         assert_eq!(remote_files(setup, "Team"), FILES);
+    });
+}
+
+#[test]
+fn a_restored_file_arrives_on_a_small_disk_and_the_app_empties_the_trash() {
+    with_mounts(|setup| {
+        mount(setup, "disk");
+        let (app, _) = start_app(setup, "disk/team", &filled_share(setup));
+        let exists = |name: &str| setup.client.path("disk/team").join(name).exists();
+        let usage = || app.call("GET /api/local-trash", Value::Null);
+        shell(setup, "head -c 10000000 /dev/urandom > scan; head -c 20000000 /dev/zero > huge");
+        for (arguments, is_there) in [
+            (&["put", "scan", "Team:/scan"][..], true),
+            (&["rm", "Team:/scan"], false),
+            (&["restore", "Team:/scan"], true),
+        ] {
+            setup.client.run(arguments);
+            wait("the disk follows", || exists("scan") == is_there);
+        }
+
+        setup.client.run(&["rm", "Team:/deleted"]);
+        let one_file = json!({"bytes": 7, "files": 1, "unconfirmed_files": 0});
+        wait("the file is in the trash", || usage() == one_file);
+        setup.client.run(&["put", "huge", "Team:/huge"]);
+        let group =
+            json!({"cause": "disk_full", "count": 1, "can_retry": true, "can_ignore": false});
+        app.wait_for("/folders/0/skipped_groups", json!([group]));
+        assert_eq!(usage(), one_file);
+        app.call("DELETE /api/local-trash", Value::Null);
+        assert_eq!(usage()["files"], 0);
+        assert!(exists("scan"));
     });
 }
 

@@ -8,6 +8,7 @@ mod file_manager;
 mod folders;
 mod general;
 mod guard;
+mod local_trash;
 mod page;
 mod peer;
 mod wire;
@@ -52,6 +53,7 @@ pub(crate) fn router(app: &Arc<App>) -> Router {
         .route("/api/file-manager/target", get(file_manager::target))
         .route("/api/local", get(browse::local_folders))
         .route("/api/local/check", get(browse::check_local_folder))
+        .route("/api/local-trash", get(local_trash::usage).delete(local_trash::empty))
         .route("/api/folders", post(folders::add))
         .route("/api/folders/{id}", delete(folders::remove))
         .route("/api/folders/{id}/pause", post(folders::pause))

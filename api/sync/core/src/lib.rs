@@ -32,6 +32,7 @@ mod renumbering;
 mod similarity;
 mod slices;
 mod step;
+mod trash_limit;
 mod tree;
 mod visit;
 
@@ -55,6 +56,7 @@ pub use rename_log::RenameLog;
 pub use similarity::{Pieces, possible_successors};
 pub use slices::{Deferred, Slices, fingerprint, select};
 pub use step::{Replaced, Step};
+pub use trash_limit::{TRASH_BYTES_MAX, trash_excess, trash_yield};
 pub use tree::{
     Base, BaseFile, Inode, Local, LocalFile, Remote, RemoteFile, Stamp, Trees, is_within, join,
     rebased, rename, split,

@@ -67,7 +67,7 @@ impl Reporter {
         }));
         for (folder, count) in &outcome.trashed {
             output.message(&format!(
-                "Moved {} to the local trash, {}, for {KEPT_DAYS} days.",
+                "Moved {} to the local trash, {}, for up to {KEPT_DAYS} days.",
                 counted(*count, "file"),
                 folder.display(),
             ));

@@ -13,6 +13,7 @@ mod filters;
 mod first_snapshot;
 mod folder_times;
 mod identity;
+mod local_space;
 mod node;
 mod open_documents;
 mod overlap;

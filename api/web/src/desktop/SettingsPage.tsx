@@ -6,14 +6,16 @@ import { NumberField } from '../forms/Fields';
 import { InlineForm, Section, useDialogs, useOptimisticValue } from '../forms/Forms';
 import { LanguageForm } from '../forms/LanguageForm';
 import { formNumber } from '../forms/values';
-import { desktopText, formsText, languageText, shellText } from '../messages';
+import { decisionsText, desktopText, formsText, languageText, shellText } from '../messages';
 import { AccountFolderSettings } from './AccountFolder';
+import { LocalTrash } from './LocalTrash';
 import { isSignedIn, type Snapshot } from './model';
 import { formProxy, ProxyFields, saveSettings } from './preferences';
 import { change } from './process';
 import { StatusCard } from './StatusCard';
 
 const text = desktopText.settings;
+const trashText = decisionsText.localTrash;
 const KB = 1000;
 /** A stored limit need not be a multiple of 1,000 bytes, and saving the form must keep it. */
 const LIMIT_KB = { min: 10, max: 1_000_000_000, step: 'any' };
@@ -96,6 +98,9 @@ export function SettingsPage({ state }: { state: Snapshot }) {
         />
       </Section>
       {isSignedIn(state) && <AccountFolderSettings state={state} />}
+      <Section card title={trashText.title} description={trashText.hint}>
+        <LocalTrash dialogs={dialogs} />
+      </Section>
       <Section card title={languageText.title}>
         <LanguageForm
           chosen={state.settings.language ?? ''}

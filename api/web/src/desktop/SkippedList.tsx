@@ -7,6 +7,7 @@ import { splitPath } from '../files/items';
 import type { Dialogs } from '../forms/Forms';
 import { commonText, decisionsText, desktopText } from '../messages';
 import { isKept, KeptButtons } from './KeptButtons';
+import { LocalTrash } from './LocalTrash';
 import type { Folder, SkipCause, Skipped, SkippedGroup } from './model';
 import { proposeName } from './names';
 import { ActionButton, FileLabel, LongList } from './parts';
@@ -124,6 +125,7 @@ function Group({ folder, dialogs, group }: FolderProps & { group: SkippedGroup }
           </div>
         )}
       </div>
+      {cause === 'disk_full' && <LocalTrash dialogs={dialogs} />}
       {count > OPEN_ROWS_MAX ? (
         <details>
           <summary>{text.items(count)}</summary>

@@ -104,6 +104,7 @@ export type SkipCause =
   | 'infected'
   | 'not_allowed'
   | 'quota'
+  | 'disk_full'
   | 'refused'
   | 'failed'
   | 'name_not_allowed'
@@ -134,6 +135,12 @@ export interface SkippedGroup {
   count: number;
   can_retry: boolean;
   can_ignore: boolean;
+}
+
+export interface TrashUsage {
+  bytes: number;
+  files: number;
+  unconfirmed_files: number;
 }
 
 export interface IgnorePatterns {

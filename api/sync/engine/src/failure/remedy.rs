@@ -20,6 +20,7 @@ impl SkipCause {
             Self::NotScanned => "wait for the virus scan, or ask an administrator",
             Self::NotAllowed => "ask a manager of the share for permission, or undo your change",
             Self::Quota => "free some space in the share, or ask for a larger quota",
+            Self::DiskFull => "free some space on that disk, or sync fewer folders",
             Self::Refused | Self::Failed => "correct the cause; sync tries again",
             Self::NameNotAllowed | Self::NameNotSupported | Self::NameClash | Self::NameTaken => {
                 "rename the skipped items, or leave them out with --exclude"

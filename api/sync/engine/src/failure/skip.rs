@@ -18,6 +18,8 @@ pub enum SkipCause {
     /// The user may not make this change.
     NotAllowed,
     Quota,
+    /// This computer's disk has no room for it.
+    DiskFull,
     /// The server refused it for another reason.
     Refused,
     /// For example a file that cannot be read or written.
@@ -83,6 +85,7 @@ impl SkipCause {
             Self::Infected
                 | Self::NotAllowed
                 | Self::Quota
+                | Self::DiskFull
                 | Self::Refused
                 | Self::Failed
                 | Self::NameTaken
@@ -94,7 +97,7 @@ impl SkipCause {
     /// Whether excluding the item ends the report, and is what a user may want.
     pub fn can_ignore(self) -> bool {
         self >= Self::Infected
-            && !matches!(self, Self::InvalidPattern | Self::Open | Self::KeptLocal)
+            && !matches!(self, Self::DiskFull | Self::InvalidPattern | Self::Open | Self::KeptLocal)
     }
 
     /// Whether the item waits for the user. The folder is not up to date then.

@@ -48,7 +48,8 @@ pub fn outcome(report: &mut Report, pair: &Pair, outcome: &Outcome) {
     });
     report.conflicts = conflicts.take(Report::LISTED_MAX).collect();
     skipped(report, pair, outcome);
-    if let Some(problem) = outcome.problems.iter().find(|it| item_path(&pair.root, it).is_none()) {
+    let stops_folder = |it: &&Failure| it.is_disk_full() || item_path(&pair.root, it).is_none();
+    if let Some(problem) = outcome.problems.iter().find(stops_folder) {
         failure(report, problem);
     } else if held.is_paused {
         state(report, SyncState::Missing);

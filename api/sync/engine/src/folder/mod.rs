@@ -42,7 +42,7 @@ pub use self::known::{
     KnownFolder, find_moved, follow, forget, known_folders, origin_of, record_move, relocate,
 };
 pub use self::local_file::{LocalFileFacts, local_file_facts};
-pub use self::local_trash::find_in_local_trash;
+pub use self::local_trash::{empty_local_trash, find_in_local_trash, measure_local_trash};
 pub use self::open::{RemoteFolder, SyncedFolder};
 pub use self::publisher::Config;
 pub use self::report::{Conflict, Event, Held, Progress, Report, Skipped, SyncState};
@@ -50,6 +50,7 @@ pub use self::selection::excluded_paths;
 pub use self::stopped::{forget_if_damaged, prune_stopped, stop_syncing, stopped_folders};
 pub use self::synced_change::{Author, ChangeKind, SyncedChange, Undo};
 pub use crate::failure::SkipCause;
+pub use crate::local::trash::space::TrashUsage;
 pub use crate::reconcile::kept::KeptChoice;
 pub use crate::reconcile::outcome::MoveQuestion;
 pub use crate::reconcile::pair::FilterChange;

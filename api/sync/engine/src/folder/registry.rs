@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::failure::{Cause, Failure};
 use crate::folder::wipe::{self, Owner};
 use crate::host::{Host, OpenFile};
-use crate::local::disk;
+use crate::local::{disk, trash};
 use crate::state::{State, StateError, ledger, peek, status};
 
 const ID_LEN: usize = 32;
@@ -166,7 +166,7 @@ impl Registry {
     }
 
     pub(super) fn trash(&self, id: &str) -> PathBuf {
-        self.home.join("trash").join(&id[..8])
+        self.home.join(trash::HOMES).join(&id[..8])
     }
 
     fn read(&self, id: &str) -> Record {

@@ -8,7 +8,7 @@ mod file_system;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::atomic::AtomicU32;
+use std::sync::atomic::{AtomicI64, AtomicU32};
 use std::sync::{Arc, Mutex};
 
 pub use api_sync_core::Inode;
@@ -79,6 +79,10 @@ pub(crate) struct Process {
     /// The identities of the moved folders whose last search failed.
     pub(crate) missed: Mutex<BTreeSet<String>>,
     pub(crate) unrecorded: UnrecordedDownloads,
+    /// The bytes that may still be trashed before the size limit is checked.
+    pub(crate) trash_slack: AtomicI64,
+    /// Is held while the trash frees space, so that waiting downloads do not all free their own.
+    pub(crate) trash_removal: Mutex<()>,
 }
 
 impl Host {
@@ -91,6 +95,8 @@ impl Host {
             opened: AtomicU32::new(0),
             missed: Mutex::default(),
             unrecorded: UnrecordedDownloads::default(),
+            trash_slack: AtomicI64::new(0),
+            trash_removal: Mutex::default(),
         };
         Self { files, process: Arc::new(process) }
     }

@@ -1,18 +1,28 @@
-//! The local trash: files that were deleted on the server stay here for 30 days.
+//! The local trash: files that were deleted on the server stay here for up to 30 days.
 //!
 //! It is in the client's state folder, with a subfolder for each time that files were deleted. A
 //! synced folder on another file system has it at its top instead, so that nothing is copied.
 
+pub mod space;
+
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 
 use node_base::{Timestamp, sha256};
 
 use crate::host::Host;
 use crate::local::disk::{self, Displacement};
+use crate::state::Chunk;
+use crate::transfer::chunking;
 
 /// The trash at the top of a synced folder. It is never synced.
 pub const FOLDER: &str = ".scaidrive-trash";
+
+/// In the state folder. It has a trash for each synced folder.
+pub(crate) const HOMES: &str = "trash";
+/// The name of the trash for the shares to which the user has lost access.
+pub(crate) const LOST_SHARES: &str = "removed";
 
 /// Beside the trashes in the state folder. It has an index for each, with the same name and times.
 pub(crate) const INDEXES: &str = "trash-index";
@@ -21,6 +31,9 @@ pub const KEPT_DAYS: i64 = 30;
 
 /// How many files of one path can be trashed in one second.
 const ATTEMPTS_MAX: u32 = 100;
+
+/// The size limit is checked whenever this many bytes have been trashed.
+const UNCHECKED_BYTES_MAX: i64 = 16 << 20;
 
 /// `2026-11-23 14.05.09`, in UTC: a time that can be part of a file name.
 pub fn time_in_name(time: Timestamp) -> String {
@@ -31,6 +44,37 @@ pub fn time_in_name(time: Timestamp) -> String {
 pub(crate) fn batches(time: &str) -> impl Iterator<Item = String> {
     let later = (2..=ATTEMPTS_MAX).map(move |count| format!("{time} ({count})"));
     std::iter::once(time.to_owned()).chain(later)
+}
+
+/// Returns the subfolders of a trash or an index that are named after a time. It follows no link.
+fn list_batches(host: &Host, place: &Path) -> Vec<String> {
+    if !matches!(host.lookup(place), Ok(Some(disk::Kind::Folder { .. }))) {
+        return Vec::new();
+    }
+    let shape = |name: &str| name.replace(|c: char| c.is_ascii_digit(), "0");
+    let time = shape(&time_in_name(Timestamp::from_millis(0)));
+    let entries = host.list(place).into_iter().flatten();
+    let folders = entries.filter(|entry| matches!(entry.kind, Ok(disk::Kind::Folder { .. })));
+    folders.filter_map(|entry| entry.name).filter(|name| shape(name).starts_with(&time)).collect()
+}
+
+pub(crate) fn children(host: &Host, folder: &Path) -> Vec<PathBuf> {
+    let names = host.list(folder).into_iter().flatten().filter_map(|entry| entry.name);
+    names.map(|name| folder.join(name)).collect()
+}
+
+/// Deletes a file if it has exactly this content. Returns whether it did.
+pub(crate) fn remove_if_equal(host: &Host, file: &Path, chunks: &[Chunk]) -> io::Result<bool> {
+    let Some(disk::Kind::File { seen, .. }) = host.lookup(file)? else { return Ok(false) };
+    Ok(chunking::consists_of(host, file, chunks)? && host.remove_unchanged(file, seen)?)
+}
+
+pub(crate) fn remove_empty_parents(host: &Host, file: &Path, top: &Path) {
+    for folder in file.ancestors().skip(1).take_while(|folder| *folder != top) {
+        if !matches!(host.remove_empty(folder), Ok(true)) {
+            break;
+        }
+    }
 }
 
 pub struct Trash {
@@ -56,6 +100,11 @@ impl Trash {
         let folder = self.index().join(time_in_name(self.now));
         self.host.make_private_folder(&folder)?;
         self.host.write_private(&folder.join(format!("{}.json", sha256(page))), page)
+    }
+
+    /// Counts bytes towards the next check of the size limit.
+    pub(crate) fn count_added(&self, bytes: u64) {
+        self.host.process.trash_slack.fetch_sub(bytes.cast_signed(), Ordering::Relaxed);
     }
 
     /// Moves `file`, which is `path` in the tree, to the trash. Returns the trash's folder.
@@ -125,23 +174,21 @@ impl Trash {
         candidates.find(|candidate| matches!(self.host.lookup(candidate), Ok(Some(_))))
     }
 
-    /// Deletes what was trashed more than [`KEPT_DAYS`] ago.
+    /// Deletes what was trashed more than [`KEPT_DAYS`] ago, and what exceeds the size limit.
     pub fn prune(&self) {
         let oldest = Timestamp::from_millis(self.now.millis() - KEPT_DAYS * 86_400_000);
         let oldest = time_in_name(oldest);
-        let shape = |name: &str| name.replace(|c: char| c.is_ascii_digit(), "0");
-        let is_folder = |place: &&PathBuf| {
-            matches!(self.host.lookup(place), Ok(Some(disk::Kind::Folder { .. })))
-        };
-        for place in self.places.iter().chain([&self.index()]).filter(is_folder) {
-            for name in self.host.list(place).into_iter().flatten().filter_map(|entry| entry.name) {
-                if shape(&name).starts_with(&shape(&oldest))
-                    && name < oldest
-                    && let Err(error) = self.host.files().remove_tree(&place.join(&name))
-                {
+        for place in self.places.iter().chain([&self.index()]) {
+            for name in list_batches(&self.host, place).into_iter().filter(|name| *name < oldest) {
+                if let Err(error) = self.host.files().remove_tree(&place.join(&name)) {
                     tracing::debug!(%error, name, "cannot empty the local trash");
                 }
             }
+        }
+        let slack = &self.host.process.trash_slack;
+        if slack.load(Ordering::Relaxed) < 0 {
+            slack.store(UNCHECKED_BYTES_MAX, Ordering::Relaxed);
+            space::trim(&self.host, &self.places[1..], false);
         }
     }
 }

@@ -33,7 +33,7 @@ use crate::host::{Host, Platform};
 use crate::local::disk::{self, FsCapabilities};
 
 use crate::local::scan::{self, SkippedItem};
-use crate::local::trash::{Trash, time_in_name};
+use crate::local::trash::{self, Trash, time_in_name};
 use crate::local::{index, regenerated};
 
 use crate::reconcile::compare::{Comparison, moving_too_fast};
@@ -95,6 +95,11 @@ pub(crate) async fn round(
     let outcome = Box::pin(run_passes(pair, state, transfers, page, folder)).await;
     // This is the cause of whatever else failed.
     state.check_anchor()?;
+    let problems = outcome.as_ref().map_or_else(std::slice::from_ref, |it| it.problems.as_slice());
+    if problems.iter().any(Failure::is_disk_full) {
+        let (host, inner) = (pair.host.clone(), [pair.root.join(trash::FOLDER)]);
+        transfers.engine.world.blocking(move || trash::space::trim(&host, &inner, true)).await;
+    }
     outcome.inspect_err(|_| state.probe())
 }
 

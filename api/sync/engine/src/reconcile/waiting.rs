@@ -1,7 +1,7 @@
 //! The one list of the items that are not synced. The status, the app and the exit code read it.
 
 use std::collections::BTreeSet;
-use std::io::ErrorKind::{InvalidFilename, ResourceBusy};
+use std::io::ErrorKind::{FileTooLarge, InvalidFilename, ResourceBusy};
 use std::path::Path;
 
 use crate::failure::{Cause, Exit, Failure, FailureKind, SkipCause};
@@ -24,7 +24,8 @@ pub(crate) fn folder_state(failure: &Failure) -> Option<SyncState> {
 
 /// Returns the item that a problem is about; `None` if it concerns the entire folder.
 pub(crate) fn item_path(root: &Path, problem: &Failure) -> Option<String> {
-    let path = problem.path.as_deref().filter(|_| folder_state(problem).is_none())?;
+    let is_about_item = folder_state(problem).is_none() || problem.is_disk_full();
+    let path = problem.path.as_deref().filter(|_| is_about_item)?;
     let Ok(relative) = Path::new(path).strip_prefix(root) else {
         return Path::new(path).is_relative().then(|| path.to_owned());
     };
@@ -47,6 +48,8 @@ impl Outcome {
                     SkipCause::of_withheld(&problem.reason()).unwrap_or(SkipCause::NotAllowed)
                 }
                 (Exit::Quota, _) => SkipCause::Quota,
+                _ if problem.is_disk_full() => SkipCause::DiskFull,
+                (_, Cause::File { kind: FileTooLarge, .. }) => SkipCause::DiskFull,
                 (Exit::Conflict, _) if problem.status == Some(409) => SkipCause::NameTaken,
                 (_, Cause::File { kind: InvalidFilename, .. }) => SkipCause::NameNotSupported,
                 (_, Cause::File { kind: ResourceBusy, .. }) => SkipCause::Open,

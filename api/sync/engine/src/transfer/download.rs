@@ -5,6 +5,7 @@
 //! needs no stored state.
 
 pub(super) mod finish;
+mod room;
 mod writer;
 
 use std::collections::BTreeMap;
@@ -27,6 +28,7 @@ use crate::state::Chunk;
 use crate::transfer::chunking::SMALL_MAX;
 use crate::transfer::engine::{Engine, TransferError};
 use finish::finish_part;
+pub use room::fetch;
 use writer::RangeWriter;
 
 /// Adjacent chunks are requested together, up to this many bytes.
@@ -84,12 +86,11 @@ pub struct Fetched {
     pub chunks: Vec<Chunk>,
 }
 
-pub async fn fetch(
+async fn attempt(
     engine: &Engine,
-    wanted: DownloadSpec,
+    wanted: Arc<DownloadSpec>,
     finder: Option<Finder>,
 ) -> Result<Fetched, TransferError> {
-    let wanted = Arc::new(wanted);
     let first = Arc::clone(&wanted);
     let claim = move |host: &Host| {
         host.check_no_alias(&first.target, &first.path)?;
@@ -275,7 +276,7 @@ fn assemble(
     let lacking = missing.iter().map(|&at| u64::from(pieces[at].chunk.size)).sum();
     if !part.has_room(lacking) {
         // Failing early leaves the space to smaller files.
-        let text = "the disk has no room for it";
+        let text = "the disk is too full for this file";
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));
     }
     let mut known: BTreeMap<Sha256, (usize, u64)> = BTreeMap::new();

@@ -53,6 +53,7 @@ export const decisionsText = {
       not_scanned: 'Nicht auf Viren geprüft',
       not_allowed: 'Keine Berechtigung',
       quota: 'Nicht genug Speicherplatz',
+      disk_full: 'Der Datenträger dieses Computers ist voll',
       refused: 'Vom Server abgelehnt',
       failed: 'Lesen oder Schreiben fehlgeschlagen',
       name_not_allowed: 'Im Teamordner nicht erlaubte Namen',
@@ -79,6 +80,7 @@ export const decisionsText = {
       not_allowed:
         'Bitten Sie einen Verwalter des Teamordners um die Berechtigung für diese Änderungen.',
       quota: 'Leeren Sie den Papierkorb in der Web-App oder bitten Sie um ein größeres Kontingent.',
+      disk_full: 'Schaffen Sie Platz auf dem Datenträger oder synchronisieren Sie weniger Ordner.',
       refused: 'Ihre Änderungen bleiben auf diesem Computer erhalten.',
       failed: 'Prüfen Sie die Berechtigungen dieser Elemente auf diesem Computer.',
       name_not_allowed: 'Benennen Sie sie um, damit sie synchronisiert werden.',
@@ -103,6 +105,16 @@ export const decisionsText = {
       own_folder: 'Sie enthalten die Einstellungen dieser App und werden nie synchronisiert.',
       link: 'Sie werden nie synchronisiert. Um das Ziel eines Links zu synchronisieren, verschieben Sie es in diesen Ordner.',
     },
+  },
+  localTrash: {
+    title: 'Lokaler Papierkorb',
+    hint: 'Dateien, die der Sync von diesem Computer entfernt, bleiben hier bis zu 30 Tage. Bei Platzmangel werden die ältesten früher gelöscht.',
+    size: (count: number, size: string) => `Der lokale Papierkorb enthält ${plural(count, 'Datei', 'Dateien')} (${size}).`,
+    isEmpty: 'Der lokale Papierkorb ist leer.',
+    empty: 'Lokalen Papierkorb leeren',
+    emptyTitle: 'Lokalen Papierkorb leeren?',
+    emptyHint: 'Seine Dateien werden endgültig von diesem Computer gelöscht. Auf dem Server ändert sich nichts.',
+    unconfirmed: (count: number) => `Von ${plural(count, 'Datei', 'Dateien')} hat der Server vielleicht keine Kopie, etwa von Versionen, die Sie bei einem Konflikt verworfen haben.`,
   },
   patterns: {
     open: 'Ignoriermuster bearbeiten',

@@ -54,6 +54,7 @@ export const decisionsText = {
       not_scanned: 'Non analysés par l’antivirus',
       not_allowed: 'Autorisation manquante',
       quota: 'Stockage insuffisant',
+      disk_full: 'Le disque de cet ordinateur est plein',
       refused: 'Refusé par le serveur',
       failed: 'Lecture ou écriture impossible',
       name_not_allowed: 'Noms que le dossier d’équipe n’autorise pas',
@@ -81,6 +82,7 @@ export const decisionsText = {
         'Demandez à un gestionnaire du dossier d’équipe l’autorisation de faire ces ' +
         'modifications.',
       quota: 'Videz la corbeille dans l’application web ou demandez un quota plus élevé.',
+      disk_full: 'Libérez de la place sur le disque ou synchronisez moins de dossiers.',
       refused: 'Vos modifications sont conservées sur cet ordinateur.',
       failed: 'Vérifiez les droits de ces éléments sur cet ordinateur.',
       name_not_allowed: 'Renommez-les pour les synchroniser.',
@@ -106,6 +108,16 @@ export const decisionsText = {
         'Ils contiennent les réglages de cette application et ne sont jamais synchronisés.',
       link: 'Ils ne sont jamais synchronisés. Pour synchroniser la cible d’un lien, déplacez-la dans ce dossier.',
     },
+  },
+  localTrash: {
+    title: 'Corbeille locale',
+    hint: 'Les fichiers que la synchro retire de cet ordinateur restent ici jusqu’à 30 jours. Si la place manque, les plus anciens sont supprimés plus tôt.',
+    size: (count: number, size: string) => `La corbeille locale contient ${plural(count, 'fichier', 'fichiers')} (${size}).`,
+    isEmpty: 'La corbeille locale est vide.',
+    empty: 'Vider la corbeille locale',
+    emptyTitle: 'Vider la corbeille locale\u00a0?',
+    emptyHint: 'Ses fichiers sont définitivement supprimés de cet ordinateur. Rien ne change sur le serveur.',
+    unconfirmed: (count: number) => `Le serveur n’a peut-être aucune copie de ${plural(count, 'fichier', 'fichiers')}, par exemple des versions que vous avez écartées lors d’un conflit.`,
   },
   patterns: {
     open: 'Modifier les motifs à ignorer',

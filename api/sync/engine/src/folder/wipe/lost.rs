@@ -27,7 +27,7 @@ pub fn trash(host: &Host, parent: &Path, now: Timestamp) -> Result<Trash, Failur
 }
 
 fn home(host: &Host) -> Result<PathBuf, Failure> {
-    Ok(host.state_folder()?.join("trash").join("removed"))
+    Ok(host.state_folder()?.join(trash::HOMES).join(trash::LOST_SHARES))
 }
 
 /// Counts the files of lost shares that a wipe of `folders` leaves in the trash. It names only the

@@ -1,16 +1,13 @@
 //! Removes the files in the local trash whose versions the server confirms.
 
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use super::{FolderWipe, MARKER, VersionCheck, exists};
 use crate::failure::Failure;
 use crate::folder::registry::{Record, Registry};
 use crate::host::Host;
-use crate::local::disk::Kind;
-use crate::local::trash::{self, INDEXES};
-use crate::state::trash_index::TrashedFile;
-use crate::transfer::chunking;
+use crate::local::trash::{self, INDEXES, children, remove_empty_parents, remove_if_equal};
+use crate::state::trash_index::read_page;
 
 /// Wipes the trashes of the marked folders among `ids`, of lost shares, and of folders that are no
 /// longer known. Call it before [`super::run`], which reports what is left.
@@ -65,7 +62,7 @@ fn remove_listed(
             continue;
         }
         for copy in trash::batches(&time).map(|batch| file.place.join(batch).join(&file.path)) {
-            match remove_if_equal(host, &copy, file) {
+            match remove_if_equal(host, &copy, &file.chunks) {
                 Ok(true) => {
                     result.removed_files += 1;
                     remove_empty_parents(host, &copy, &file.place);
@@ -80,27 +77,4 @@ fn remove_listed(
         }
     }
     Ok(is_finished)
-}
-
-fn read_page(host: &Host, page: &Path) -> Option<Vec<TrashedFile>> {
-    let size = usize::try_from(host.seen(page)?.stamp.size).ok()?;
-    serde_json::from_slice(&host.read_small(page, size).ok()??).ok()
-}
-
-fn remove_if_equal(host: &Host, copy: &Path, file: &TrashedFile) -> io::Result<bool> {
-    let Some(Kind::File { seen, .. }) = host.lookup(copy)? else { return Ok(false) };
-    Ok(chunking::consists_of(host, copy, &file.chunks)? && host.remove_unchanged(copy, seen)?)
-}
-
-fn remove_empty_parents(host: &Host, file: &Path, top: &Path) {
-    for folder in file.ancestors().skip(1).take_while(|folder| *folder != top) {
-        if !matches!(host.remove_empty(folder), Ok(true)) {
-            break;
-        }
-    }
-}
-
-fn children(host: &Host, folder: &Path) -> Vec<PathBuf> {
-    let names = host.list(folder).into_iter().flatten().filter_map(|entry| entry.name);
-    names.map(|name| folder.join(name)).collect()
 }
