@@ -40,3 +40,16 @@ fn an_exchange_swaps_two_files_and_a_rename_replaces_none() {
     assert_eq!([&a, &b].map(|file| fs::read_to_string(file).unwrap()), ["b", "a"]);
     assert_eq!([&a, &b].map(|file| host().files().stat(file).unwrap().links), [1, 2]);
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_change_of_case_replaces_no_namesake() {
+    let folder = tempfile::tempdir().unwrap();
+    let [lower, upper] = ["a", "A"].map(|name| folder.path().join(name));
+    let refusal = || host().rename_no_replace(&lower, &upper).unwrap_err().kind();
+    fs::write(&upper, "upper").unwrap();
+    assert_eq!(refusal(), std::io::ErrorKind::AlreadyExists);
+    fs::write(&lower, "lower").unwrap();
+    assert_eq!(refusal(), std::io::ErrorKind::AlreadyExists);
+    assert_eq!(fs::read_to_string(&upper).unwrap(), "upper");
+}

@@ -10,7 +10,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_sync_core::{Folding, Inode, Local, LocalFile, Stamp};
+use api_sync_core::{Folding, Inode, Local, LocalFile, Stamp, folded};
 use node_base::Timestamp;
 
 pub(super) use self::displace::Displacement;
@@ -375,11 +375,20 @@ impl Host {
 
     /// Whether two names are one item, as `a` and `A` are on a case-insensitive file system.
     fn is_same_item(&self, from: &Path, to: &Path) -> io::Result<bool> {
-        let folded = |path: &Path| path.to_string_lossy().to_lowercase();
-        let there = self.lookup(to)?;
-        // Without inodes, two different files can have equal metadata.
-        let can_be = self.platform() != Platform::Windows || folded(from) == folded(to);
-        Ok(can_be && there != Some(Kind::Other) && there == self.lookup(from)?)
+        let key = |path: &Path| folded(&path.file_name().unwrap_or_default().to_string_lossy());
+        let (here, there) = (self.lookup(from)?, self.lookup(to)?);
+        let wanted = key(to);
+        if from.parent() != to.parent() || key(from) != wanted {
+            // Without inodes, two different files can have equal metadata.
+            let can_be = self.platform() != Platform::Windows;
+            return Ok(can_be && there != Some(Kind::Other) && there == here);
+        }
+        // The FUSE driver of exFAT gives each spelling an inode of its own, so the listing decides.
+        let mut spellings = 0;
+        for entry in self.files().names(to.parent().unwrap_or(to))? {
+            spellings += usize::from(key(Path::new(&entry?.0)) == wanted);
+        }
+        Ok(spellings == 1 && here.is_some() && there.is_some())
     }
 
     /// Makes the names in a folder durable, as far as its file system can.
