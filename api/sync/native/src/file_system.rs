@@ -195,9 +195,7 @@ impl FileSystem for NativeFileSystem {
 
     #[cfg(target_os = "linux")]
     fn is_mount_point(&self, folder: &Path) -> bool {
-        use rustix::fs::{AtFlags, CWD, StatxAttributes, StatxFlags, statx};
-        statx(CWD, folder, AtFlags::SYMLINK_NOFOLLOW, StatxFlags::empty())
-            .is_ok_and(|it| it.stx_attributes.contains(StatxAttributes::MOUNT_ROOT))
+        super::mounts::is_mount_point(folder)
     }
 
     #[cfg(any(target_os = "linux", target_os = "macos"))]
@@ -321,14 +319,6 @@ mod tests {
     use std::io::ErrorKind::Unsupported;
 
     use rustix::io::Errno;
-
-    #[test]
-    #[cfg(target_os = "linux")]
-    fn a_mount_point_is_recognized_without_comparing_disks() {
-        use super::{FileSystem, NativeFileSystem, Path};
-        assert!(NativeFileSystem.is_mount_point(Path::new("/proc")));
-        assert!(!NativeFileSystem.is_mount_point(tempfile::tempdir().unwrap().path()));
-    }
 
     #[test]
     fn a_missing_feature_is_unsupported_but_a_held_lock_is_not() {

@@ -6,6 +6,8 @@ mod events;
 mod file_system;
 #[cfg(unix)]
 mod folder_access;
+#[cfg(target_os = "linux")]
+mod mounts;
 mod permissions;
 mod placeholders;
 mod platform;
