@@ -168,6 +168,17 @@ impl FileSystem for Process {
         self.enter_at(Operation::read("volume", folder)).map(|_| VOLUME)
     }
 
+    fn attribute(&self, folder: &Path, name: &str) -> io::Result<Vec<u8>> {
+        let (kernel, item) = self.enter_at(Operation::read("attribute", folder))?;
+        Ok(kernel.tree[item].extended_attributes.get(name).ok_or(ErrorKind::NotFound)?.clone())
+    }
+
+    fn set_attribute(&self, folder: &Path, name: &str, value: &[u8]) -> io::Result<()> {
+        let (mut kernel, item) = self.enter_at(Operation::change("set_attribute", folder))?;
+        kernel.tree[item].extended_attributes.insert(name.to_owned(), value.to_vec());
+        Ok(())
+    }
+
     fn free_bytes(&self, path: &Path) -> io::Result<u64> {
         Ok(self.enter_at(Operation::read("free_bytes", path))?.0.free_bytes())
     }

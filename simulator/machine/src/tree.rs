@@ -36,6 +36,7 @@ pub(crate) struct Item {
     /// By name, which is in lower case if the file system folds case.
     pub(crate) children: BTreeMap<String, ItemId>,
     pub(crate) content: Content,
+    pub(crate) extended_attributes: BTreeMap<String, Vec<u8>>,
 }
 
 impl Item {

@@ -53,6 +53,23 @@ fn a_folder_moves_to_another_disk_and_keeps_its_state_while_a_copy_stands_in() {
 }
 
 #[test]
+fn filters_outlast_the_state_on_a_disk_without_extended_attributes() {
+    with_mounts(|setup| {
+        shell(setup, "mkdir disk; mount -n -t ramfs disk disk");
+        setup.write("disk/team/diary.private", "private");
+        synced(setup, "disk/team", "Team");
+        shell(setup, "rm -r .local/state/scaidrive");
+        sync(setup, "disk/team", "Team");
+        assert_eq!(remote_files(setup, "Team"), FILES);
+        assert!(!setup.client.run(&["ls", "Team"]).output.contains(".scaidrive"));
+
+        setup.client.run(&["sync", "disk/team", "Team", "--once", "--reset-filters"]);
+        setup.wait_for_remote("Team:/diary.private", "private");
+        shell(setup, "test -z \"$(find disk/team -name '.scaidrive-filters*')\"");
+    });
+}
+
+#[test]
 fn the_app_waits_for_a_missing_disk_and_refuses_a_read_only_or_small_one() {
     with_mounts(|setup| {
         let share = filled_share(setup);

@@ -11,7 +11,7 @@ use api_sync_engine::host::{FileType, Stat};
 pub use api_sync_engine::local::disk::has_birth_time;
 use api_sync_engine::local::disk::{self, Kind};
 use api_sync_engine::local::filter::Selection;
-use api_sync_engine::local::{scan, trash};
+use api_sync_engine::local::scan;
 
 use super::host;
 
@@ -47,7 +47,8 @@ fn is_litter(name: &str) -> bool {
     Selection::default().skipping_leftovers(true).is_leftover(name)
         || TEMPORARY.iter().any(|ending| lower.ends_with(ending))
         || scan::is_part(name)
-        || [trash::FOLDER, ".localized", "Icon\r"].contains(&name)
+        || scan::is_reserved(name)
+        || [".localized", "Icon\r"].contains(&name)
 }
 
 /// Returns whether `sibling` shows that an editor has `name` open, or a browser is downloading it.

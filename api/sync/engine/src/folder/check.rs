@@ -10,6 +10,7 @@ use crate::folder::registry::{Record, Registry};
 use crate::host::Host;
 use crate::local::disk::{self, FsCapabilities};
 use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns};
+use crate::local::filter_backup::is_filter_file;
 use crate::local::scan;
 use crate::reconcile::pair::FilterChange;
 use crate::state::status;
@@ -71,8 +72,11 @@ pub fn check_new_folder(
     Ok(FolderCheck { path, exists, is_empty, free_bytes })
 }
 
+/// The copy of its filters does not count.
 pub(super) fn is_empty(host: &Host, folder: &Path) -> bool {
-    host.files().names(folder).is_ok_and(|mut entries| entries.next().is_none())
+    host.files().names(folder).is_ok_and(|mut entries| {
+        entries.all(|entry| entry.is_ok_and(|(name, _)| is_filter_file(&name.to_string_lossy())))
+    })
 }
 
 /// Returns the part of a path that exists, and the entire path, both with links resolved.

@@ -17,7 +17,7 @@ use crate::local::disk::{Entry, Kind};
 use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns};
 use crate::local::ignore_files::IgnoreFiles;
 use crate::local::index::CONFLICT_MARK;
-use crate::local::{scan, trash};
+use crate::local::scan;
 use crate::state::State;
 use crate::state::view::View;
 
@@ -100,7 +100,7 @@ impl ItemStates {
             let (mut parent, mut states) = (String::new(), BTreeMap::new());
             for name in folder.split_terminator('/') {
                 parent = join(&parent, &scan::normalize_name(name, reader.policy));
-                if name == trash::FOLDER || !reader.selection.takes(&parent, true) {
+                if scan::is_reserved(name) || !reader.selection.takes(&parent, true) {
                     return Ok(states);
                 }
             }
@@ -184,7 +184,9 @@ impl Reader<'_> {
         let name = scan::normalize_name(&entry.shown, self.policy);
         let (path, is_folder) =
             (join(parent, &name), matches!(entry.kind, Ok(Kind::Folder { .. })));
-        if scan::is_part(&name) || name == trash::FOLDER || !self.selection.takes(&path, is_folder)
+        if scan::is_part(&name)
+            || scan::is_reserved(&name)
+            || !self.selection.takes(&path, is_folder)
         {
             return Ok(None);
         }

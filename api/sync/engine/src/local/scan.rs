@@ -12,7 +12,7 @@ use crate::failure::{Failure, SkipCause, skip_message};
 use crate::host::Host;
 use crate::local::disk::{Entry, FileStat, Kind};
 use crate::local::filter::Selection;
-use crate::local::{editors, trash};
+use crate::local::{editors, filter_backup, trash};
 
 /// Partial downloads have such names, and are never synced.
 pub(super) const PART_PREFIX: &str = ".scaidrive-";
@@ -33,6 +33,11 @@ pub(crate) fn template_name(path: &str) -> String {
 
 pub fn is_part(name: &str) -> bool {
     name.starts_with(PART_PREFIX) && name.ends_with(PART_SUFFIX)
+}
+
+/// Whether sync keeps its own data under this name. Such an item is never synced.
+pub fn is_reserved(name: &str) -> bool {
+    name == trash::FOLDER || filter_backup::is_filter_file(name)
 }
 
 /// Normalizes a name for the tree. An invalid name stays as it is, for the planner to report.
@@ -215,7 +220,7 @@ impl Scan {
         }
         let name = normalize_name(&on_disk, policy);
         let path = path_of(parent, &name);
-        if name == trash::FOLDER {
+        if is_reserved(&name) {
             self.block(&path);
             return;
         }

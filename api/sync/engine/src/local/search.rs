@@ -9,8 +9,7 @@ use api_sync_core::{Base, Evidence, Inode, evidence, join, split};
 use crate::host::Host;
 use crate::local::disk::Kind;
 use crate::local::filter::is_wastebasket;
-use crate::local::scan::{Excluded, Scan, is_part};
-use crate::local::trash;
+use crate::local::scan::{Excluded, Scan, is_part, is_reserved};
 
 /// How many entries of excluded folders one search looks at.
 const ENTRIES_MAX: usize = 100_000;
@@ -66,7 +65,7 @@ pub(crate) fn by_inode(host: &Host, top: &Path, wanted: &BTreeSet<Inode>) -> BTr
     while let Some(folder) = open.pop() {
         for entry in host.list(&folder).unwrap_or_default() {
             let (Ok(kind), name) = (entry.kind, entry.shown) else { continue };
-            if is_part(&name) || name == trash::FOLDER || is_wastebasket(&name) {
+            if is_part(&name) || is_reserved(&name) || is_wastebasket(&name) {
                 continue;
             }
             open.extend(matches!(kind, Kind::Folder { .. }).then(|| folder.join(name)));
@@ -129,7 +128,7 @@ impl MissingItems {
             }
             for entry in host.list(&folder).unwrap_or_default() {
                 // Sync itself has put these aside.
-                if is_part(&entry.shown) || entry.shown == trash::FOLDER {
+                if is_part(&entry.shown) || is_reserved(&entry.shown) {
                     continue;
                 }
                 let (Ok(kind), disk) = (entry.kind, folder.join(&entry.shown)) else { continue };

@@ -10,7 +10,7 @@ use node_base::NamePolicy;
 use crate::failure::Failure;
 use crate::local::disk::Kind;
 use crate::local::filter::is_wastebasket;
-use crate::local::{scan, trash};
+use crate::local::scan;
 use crate::reconcile::folders::chain;
 use crate::state::{State, StateError};
 
@@ -60,7 +60,7 @@ fn missing_in(
             let (name, path) =
                 (&entry.shown, join(&folder, &scan::normalize_name(&entry.shown, policy)));
             match entry.kind {
-                _ if scan::is_part(name) || is_wastebasket(name) || name == trash::FOLDER => {}
+                _ if scan::is_part(name) || is_wastebasket(name) || scan::is_reserved(name) => {}
                 Ok(kind) => {
                     let is_folder = matches!(kind, Kind::Folder { .. });
                     open.extend(is_folder.then(|| (disk.join(name), path.clone())));

@@ -12,6 +12,7 @@ use super::{FolderWipe, VersionCheck};
 use crate::failure::{Cause, Failure};
 use crate::local::disk::{Entry, FileStat, Kind};
 use crate::local::filter::IGNORE_FILE;
+use crate::local::filter_backup::is_filter_file;
 use crate::local::scan;
 use crate::local::trash::{self, Trash};
 use crate::state::trash_index::{self, TrashedFile};
@@ -45,6 +46,7 @@ pub(super) fn remove_synced(
         disposal,
         candidates: Vec::new(),
         ignore_file: None,
+        filter_files: Vec::new(),
         unindexed: Vec::new(),
         result,
     };
@@ -69,6 +71,9 @@ pub(super) fn remove_synced(
         Some(candidate) => walk.remove_if_equal(&candidate),
         None => {}
     }
+    if walk.result.kept_files == 0 && walk.result.problem.is_none() {
+        walk.filter_files.iter().for_each(|file| drop(state.host.remove_file(file)));
+    }
     walk.write_index();
     for folder in synced.iter().rev() {
         // A mount point, for example, stays.
@@ -87,6 +92,8 @@ struct Walk<'a> {
     candidates: Vec<Candidate>,
     /// That of a lost share stays with any other file, which it may keep from being uploaded.
     ignore_file: Option<Candidate>,
+    /// They stay with any other file, for the same reason.
+    filter_files: Vec<PathBuf>,
     /// What the index of `disposal` still lacks.
     unindexed: Vec<TrashedFile>,
     result: FolderWipe,
@@ -126,6 +133,9 @@ impl Walk<'_> {
                         Some(chunks) => self.candidates.push((version, file, seen, chunks)),
                         None => self.keep(&file),
                     }
+                }
+                (Some(Kind::File { .. }), None) if is_filter_file(&shown) => {
+                    self.filter_files.push(file);
                 }
                 (Some(Kind::File { seen, .. }), None)
                     if self.disposal.is_some() && VIEW_SETTINGS.contains(&&*shown) =>

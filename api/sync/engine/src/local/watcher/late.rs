@@ -11,7 +11,7 @@ use super::Watches;
 use crate::host::{EventSource, Host, WatchEvent, WatchEventKind, WatchId};
 use crate::local::disk::{Kind, is_short_name};
 use crate::local::filter::{IGNORE_FILE, Selection};
-use crate::local::{scan, trash};
+use crate::local::scan;
 
 /// After events for more paths than this, the next scan lists everything.
 const PATHS_MAX: usize = 16_384;
@@ -104,7 +104,7 @@ impl TreeWatch {
             let is_selected = path == IGNORE_FILE
                 || selection.takes(&path, true)
                 || may_be_file && selection.takes(&path, false);
-            if !is_selected || scan::is_part(&name) || name == trash::FOLDER {
+            if !is_selected || scan::is_part(&name) || scan::is_reserved(&name) {
                 return false;
             }
         }
