@@ -375,20 +375,24 @@ impl Host {
 
     /// Whether two names are one item, as `a` and `A` are on a case-insensitive file system.
     fn is_same_item(&self, from: &Path, to: &Path) -> io::Result<bool> {
-        let key = |path: &Path| folded(&path.file_name().unwrap_or_default().to_string_lossy());
+        let key = |path: &Path| folded(&path.to_string_lossy());
         let (here, there) = (self.lookup(from)?, self.lookup(to)?);
-        let wanted = key(to);
-        if from.parent() != to.parent() || key(from) != wanted {
-            // Without inodes, two different files can have equal metadata.
-            let can_be = self.platform() != Platform::Windows;
-            return Ok(can_be && there != Some(Kind::Other) && there == here);
+        // Without inodes, two different files can have equal metadata.
+        let lower = |path: &Path| path.to_string_lossy().to_lowercase();
+        let can_be = self.platform() != Platform::Windows || lower(from) == lower(to);
+        if can_be && there != Some(Kind::Other) && there == here {
+            return Ok(true);
+        }
+        if key(from) != key(to) || from.parent() != to.parent() || here.is_none() {
+            return Ok(false);
         }
         // The FUSE driver of exFAT gives each spelling an inode of its own, so the listing decides.
+        let wanted = key(Path::new(to.file_name().unwrap_or_default()));
         let mut spellings = 0;
         for entry in self.files().names(to.parent().unwrap_or(to))? {
             spellings += usize::from(key(Path::new(&entry?.0)) == wanted);
         }
-        Ok(spellings == 1 && here.is_some() && there.is_some())
+        Ok(spellings == 1)
     }
 
     /// Makes the names in a folder durable, as far as its file system can.
