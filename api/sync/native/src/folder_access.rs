@@ -5,7 +5,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// The tags of POSIX ACL entries.
+#[cfg(not(target_os = "macos"))]
 const NAMED_USER: u8 = 2;
+#[cfg(not(target_os = "macos"))]
 const NAMED_GROUP: u8 = 8;
 
 /// Returns the tag, permissions and id of each entry of a folder's ACL, unless that is unknown.
@@ -41,6 +43,7 @@ pub(super) fn loses_protection(from: &Path, to: &Path) -> bool {
 
 /// Whether this folder or one above it keeps other users out. Desktops mount removable disks in a
 /// folder of root, whose ACL admits one user.
+#[cfg(not(target_os = "macos"))]
 pub(super) fn is_private(path: &Path) -> bool {
     let user = rustix::process::geteuid().as_raw();
     let admits_other = |(tag, access, id): (u8, u8, u32)| {
@@ -55,4 +58,14 @@ pub(super) fn is_private(path: &Path) -> bool {
             _ => false,
         })
     })
+}
+
+/// Whether a folder without an ACL keeps other users out. A volume that ignores ownership, as
+/// external disks do by default, treats every user as the owner.
+#[cfg(target_os = "macos")]
+pub(super) fn is_private(path: &Path) -> bool {
+    /// From `sys/mount.h`.
+    const MNT_IGNORE_OWNERSHIP: u32 = 0x0020_0000;
+    rustix::fs::statfs(path).is_ok_and(|volume| volume.f_flags & MNT_IGNORE_OWNERSHIP == 0)
+        && fs::symlink_metadata(path).is_ok_and(|folder| folder.mode() & 0o011 == 0)
 }

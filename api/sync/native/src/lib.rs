@@ -12,6 +12,8 @@ mod permissions;
 mod placeholders;
 mod platform;
 mod protected;
+#[cfg(any(windows, test))]
+mod sddl;
 pub mod top_level;
 pub mod tree_copy;
 mod volume;

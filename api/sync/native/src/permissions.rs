@@ -4,6 +4,9 @@ use std::fs::{File, Metadata, Permissions};
 use std::io;
 use std::path::Path;
 
+#[cfg(target_os = "macos")]
+pub(super) use self::attributes::clear_acl;
+
 /// Copies owner, group, ACL, extended attributes and mode from `old`. Where the group or the ACL
 /// cannot be kept, the mode is narrowed so that no other user gains access.
 #[cfg(unix)]
@@ -125,6 +128,25 @@ mod attributes {
         fn acl_init(count: c_int) -> *mut c_void;
         fn acl_set_fd_np(fd: c_int, acl: *mut c_void, kind: c_int) -> c_int;
         fn acl_free(acl: *mut c_void) -> c_int;
+    }
+
+    /// Removes all entries, also the inherited ones. Succeeds on a volume without ACLs.
+    pub(crate) fn clear_acl(item: &File) -> io::Result<()> {
+        // SAFETY: the ACL is used only if it is not null, and freed once.
+        let error = unsafe {
+            let acl = acl_init(0);
+            if acl.is_null() {
+                return Err(io::Error::last_os_error());
+            }
+            let has_failed = acl_set_fd_np(item.as_raw_fd(), acl, ACL_TYPE_EXTENDED) != 0;
+            let error = has_failed.then(io::Error::last_os_error);
+            acl_free(acl);
+            error
+        };
+        let is_unsupported = |error: &io::Error| {
+            matches!(Errno::from_io_error(error), Some(Errno::NOTSUP | Errno::OPNOTSUPP))
+        };
+        error.filter(|error| !is_unsupported(error)).map_or(Ok(()), Err)
     }
 
     /// Returns whether the new file has the old one's ACL. `fcopyfile` would keep the entries that

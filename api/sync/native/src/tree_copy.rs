@@ -75,8 +75,9 @@ fn has_same_bytes(a: &Path, b: &Path) -> io::Result<bool> {
 /// `on_progress` stopped it.
 pub fn copy(from: &Path, staging: &Path, on_progress: &OnProgress<'_>) -> Result<(), Failure> {
     host().make_private_folder(staging).map_err(|it| Failure::file("creating", staging, &it))?;
-    #[cfg(unix)]
-    close_staging(staging)?;
+    if !close_staging(staging) {
+        return Err(Failure::usage("That disk cannot keep other users of this computer out."));
+    }
     let total = size(from)?;
     let needed = total.saturating_sub(size(staging)?);
     if let Some(free) = host().files().room(staging).filter(|free| *free < needed) {
@@ -219,34 +220,70 @@ fn loses_protection(_from: &Path, _to: &Path) -> bool {
     true
 }
 
-/// An earlier attempt may have opened the folder, and some file systems have no modes.
+/// Returns whether the folder now keeps other users out. An earlier attempt may have opened it, and
+/// some file systems have no modes.
 #[cfg(unix)]
-fn close_staging(staging: &Path) -> Result<(), Failure> {
+fn close_staging(staging: &Path) -> bool {
     drop(fs::set_permissions(staging, std::os::unix::fs::PermissionsExt::from_mode(0o700)));
     // Later downloads would get the entries that it has inherited.
     #[cfg(target_os = "linux")]
     let _ = rustix::fs::removexattr(staging, "system.posix_acl_default");
-    if is_private(staging) {
-        return Ok(());
-    }
-    Err(Failure::usage("That disk cannot keep other users of this computer out."))
+    clear_overriding_acl(staging).is_ok() && is_private(staging)
+}
+
+/// FAT and exFAT drop the ACL with which it was created.
+#[cfg(windows)]
+fn close_staging(staging: &Path) -> bool {
+    use super::platform::{folder_security_text, user_sid};
+    let found = folder_security_text(staging).ok().zip(user_sid().ok());
+    found.is_some_and(|(text, user)| super::sddl::is_private(&text, &user))
+}
+
+/// On macOS, an ACL admits users whom the mode keeps out.
+#[cfg(target_os = "macos")]
+fn clear_overriding_acl(folder: &Path) -> io::Result<()> {
+    super::permissions::clear_acl(&super::platform::open_for_times(folder)?)
+}
+
+#[cfg(all(unix, not(target_os = "macos")))]
+fn clear_overriding_acl(_folder: &Path) -> io::Result<()> {
+    Ok(())
 }
 
 /// Moves a folder on its disk. It first becomes private if it leaves a folder that protects it.
 ///
 /// # Errors
 /// `CrossesDevices` if it has to be copied.
+#[cfg(unix)]
 pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
-    #[cfg(unix)]
-    if loses_protection(from, to) {
-        use std::os::unix::fs::{MetadataExt, PermissionsExt};
-        let original = fs::symlink_metadata(from)?;
-        if original.dev() != fs::symlink_metadata(to.parent().unwrap_or(to))?.dev() {
-            return Err(io::ErrorKind::CrossesDevices.into());
-        }
-        fs::set_permissions(from, fs::Permissions::from_mode(original.mode() & 0o7700))?;
-        let renamed = host().rename_no_replace(from, to);
-        return renamed.inspect_err(|_| drop(fs::set_permissions(from, original.permissions())));
+    use std::os::unix::fs::{MetadataExt, PermissionsExt};
+    if !loses_protection(from, to) {
+        return host().rename_no_replace(from, to);
+    }
+    let original = fs::symlink_metadata(from)?;
+    if original.dev() != fs::symlink_metadata(to.parent().unwrap_or(to))?.dev() {
+        return Err(io::ErrorKind::CrossesDevices.into());
+    }
+    fs::set_permissions(from, fs::Permissions::from_mode(original.mode() & 0o7700))?;
+    let renamed = clear_overriding_acl(from).and_then(|()| host().rename_no_replace(from, to));
+    renamed.inspect_err(|_| drop(fs::set_permissions(from, original.permissions())))
+}
+
+/// Moves a folder on its disk. It first stops inheriting: Windows would apply the entries of its
+/// new parent at the next change of either ACL (Microsoft's article 320246).
+///
+/// # Errors
+/// `CrossesDevices` if it has to be copied.
+#[cfg(windows)]
+pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    use super::platform::{folder_security_text, set_acl, volume};
+    if volume(from)? != volume(to.parent().unwrap_or(to))? {
+        return Err(io::ErrorKind::CrossesDevices.into());
+    }
+    if from.parent() != to.parent()
+        && let Some(acl) = super::sddl::without_inheritance(&folder_security_text(from)?)
+    {
+        set_acl(from, &acl)?;
     }
     host().rename_no_replace(from, to)
 }

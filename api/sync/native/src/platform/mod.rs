@@ -16,7 +16,7 @@ pub(super) use current::{
     set_executable, sync_file, sync_folder, volume,
 };
 #[cfg(windows)]
-pub(super) use windows::{copy_acl, security_text, user_sid};
+pub(super) use windows::{copy_acl, folder_security_text, security_text, set_acl, user_sid};
 
 /// What the portable part of a file's metadata lacks.
 #[derive(Clone, Copy, Default)]

@@ -19,12 +19,14 @@ use windows_sys::Win32::Foundation::{
 use windows_sys::Win32::Storage::FileSystem::{
     FILE_ADD_FILE, FILE_BASIC_INFO, FILE_FLAG_BACKUP_SEMANTICS, FILE_FLAG_OPEN_REPARSE_POINT,
     FILE_READ_ATTRIBUTES, FILE_WRITE_ATTRIBUTES, FileBasicInfo, GetDiskFreeSpaceExW,
-    GetFileInformationByHandleEx, MOVEFILE_WRITE_THROUGH, MoveFileExW,
+    GetFileInformationByHandleEx, MOVEFILE_WRITE_THROUGH, MoveFileExW, READ_CONTROL,
 };
 use windows_sys::Win32::System::LibraryLoader::{GetModuleHandleA, GetProcAddress};
 use windows_sys::s;
 
-pub(crate) use self::security::{make_private_folder, open_private, security_text, user_sid};
+pub(crate) use self::security::{
+    make_private_folder, open_private, security_text, set_acl, user_sid,
+};
 use super::Details;
 
 /// Windows counts units of 100 nanoseconds since 1601.
@@ -106,6 +108,14 @@ pub(crate) fn is_unsupported(error: &io::Error) -> bool {
 /// Gives a file the ACL of another, on a volume that has ACLs.
 pub(crate) fn copy_acl(from: &Path, to: &Path) -> io::Result<()> {
     where_supported(security::copy_acl(from, to))
+}
+
+/// Returns the owner and the ACL of a folder in SDDL. The text is empty on a volume without ACLs.
+pub(crate) fn folder_security_text(folder: &Path) -> io::Result<String> {
+    match security_text(&open_attributes(folder, READ_CONTROL)?) {
+        Err(error) if is_unsupported(&error) => Ok(String::new()),
+        other => other,
+    }
 }
 
 /// Returns an entry's metadata without following a link. NTFS updates the copy in the directory

@@ -60,14 +60,10 @@ pub(crate) fn user_sid() -> io::Result<String> {
     }
 }
 
-/// Calls `create` with an ACL that admits only this user and the system, and inherits nothing.
-/// `flags` are those of its entries, in SDDL.
-fn with_private_acl<T>(
-    flags: &str,
-    create: impl FnOnce(&SECURITY_ATTRIBUTES) -> io::Result<T>,
-) -> io::Result<T> {
-    let text = format!("D:P(A;{flags};FA;;;{})(A;{flags};FA;;;SY)\0", user_sid()?);
-    let (text, mut descriptor) = (Vec::from_iter(text.encode_utf16()), Allocation(null_mut()));
+/// Converts SDDL to a security descriptor.
+fn parse(text: &str) -> io::Result<Allocation> {
+    let text = Vec::from_iter(text.encode_utf16().chain([0]));
+    let mut descriptor = Allocation(null_mut());
     // SAFETY: `text` ends with a NUL, and the last argument is optional.
     check(unsafe {
         ConvertStringSecurityDescriptorToSecurityDescriptorW(
@@ -77,6 +73,23 @@ fn with_private_acl<T>(
             null_mut(),
         )
     })?;
+    Ok(descriptor)
+}
+
+/// Gives one item the ACL that `text` has in SDDL. The items in it keep theirs.
+pub(crate) fn set_acl(path: &Path, text: &str) -> io::Result<()> {
+    let (path, descriptor) = (verbatim(path)?, parse(text)?);
+    // SAFETY: `path` ends with a NUL, and the descriptor outlives the call.
+    check(unsafe { SetFileSecurityW(path.as_ptr(), DACL_SECURITY_INFORMATION, descriptor.0) })
+}
+
+/// Calls `create` with an ACL that admits only this user and the system, and inherits nothing.
+/// `flags` are those of its entries, in SDDL.
+fn with_private_acl<T>(
+    flags: &str,
+    create: impl FnOnce(&SECURITY_ATTRIBUTES) -> io::Result<T>,
+) -> io::Result<T> {
+    let descriptor = parse(&format!("D:P(A;{flags};FA;;;{})(A;{flags};FA;;;SY)", user_sid()?))?;
     create(&SECURITY_ATTRIBUTES {
         nLength: size_of::<SECURITY_ATTRIBUTES>() as u32,
         lpSecurityDescriptor: descriptor.0,
