@@ -232,8 +232,8 @@ pub(crate) struct HeldDeletions {
 pub(crate) struct Skipped {
     pub(crate) path: String,
     pub(crate) reason: String,
-    /// Another name would let the item sync.
-    pub(crate) can_rename: bool,
+    /// A free name with which the item would sync, if its own is the cause.
+    pub(crate) proposed_name: Option<String>,
     pub(crate) cause: SkipCause,
 }
 

@@ -111,7 +111,7 @@ fn folder(state: &State, known: &KnownFolder, settings: &FolderSettings) -> Fold
     let skipped = report.skipped.iter().map(|item| Skipped {
         path: item.path.clone(),
         reason: state.language().translate(&sentence(&item.message)),
-        can_rename: item.can_rename,
+        proposed_name: item.proposed_name.clone(),
         cause: item.cause,
     });
     Folder {

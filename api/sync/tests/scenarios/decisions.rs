@@ -171,12 +171,12 @@ async fn skipped_items_have_a_reason_and_can_be_renamed_or_ignored() {
     }
     std::os::unix::fs::symlink("..", folder.ann.path("link")).expect("linked");
     let report = folder.round().await;
-    let found = report.skipped.iter().map(|it| (&*it.path, it.cause, it.can_rename));
+    let found = report.skipped.iter().map(|it| (&*it.path, it.cause, it.proposed_name.as_deref()));
     let expected = [
-        ("closed/new", SkipCause::NotAllowed, false),
-        ("*", SkipCause::NameNotAllowed, true),
-        ("what?", SkipCause::NameNotAllowed, true),
-        ("link", SkipCause::Link, false),
+        ("closed/new", SkipCause::NotAllowed, None),
+        ("*", SkipCause::NameNotAllowed, Some("_")),
+        ("what?", SkipCause::NameNotAllowed, Some("what_")),
+        ("link", SkipCause::Link, None),
     ];
     assert_eq!((report.state, found.collect()), (SyncState::UpToDate, expected.to_vec()));
     for (path, name, expected) in [
@@ -313,4 +313,21 @@ async fn the_pattern_editor_refuses_a_full_path() {
         let new = IgnorePatterns { device, shared, ..read.expect("read") };
         assert_ne!(folder.act(Action::SetPatterns(new)), Ok(()));
     }
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn every_item_syncs_under_its_proposed_name() {
+    let mut folder = Driven::new(&["acme inc", "plan"]).await;
+    for path in ["Acme Inc./a", "Meeting 10:30.txt", "PLAN", "x*", "x?"] {
+        folder.ann.write(path, b"new");
+    }
+    for item in folder.round().await.skipped {
+        let name = item.proposed_name.expect("proposed");
+        assert_eq!(folder.act(Action::Rename { path: item.path, name }), Ok(()));
+    }
+    assert_eq!(folder.round().await.skipped, []);
+    let expected =
+        ["Acme Inc (2)/a", "Meeting 10-30.txt", "PLAN (2)", "acme inc", "plan", "x_", "x_ (2)"];
+    assert_eq!(folder.on_server(), expected);
 }

@@ -9,7 +9,6 @@ import { commonText, decisionsText, desktopText } from '../messages';
 import { isKept, KeptButtons } from './KeptButtons';
 import { LocalTrash } from './LocalTrash';
 import type { Folder, SkipCause, Skipped, SkippedGroup } from './model';
-import { proposeName } from './names';
 import { ActionButton, FileLabel, LongList } from './parts';
 import { PatternsDialog } from './PatternsDialog';
 import { actOn, sentence } from './process';
@@ -48,7 +47,7 @@ function Row({
   item,
   canIgnore,
 }: FolderProps & { item: Skipped; canIgnore: boolean }) {
-  const { path, reason, cause } = item;
+  const { path, reason, cause, proposed_name: proposed } = item;
   const name = splitPath(path)[1];
   const rename = () =>
     dialogs.open((onClose) => (
@@ -63,16 +62,26 @@ function Row({
           hint={sentence(reason)}
           name="name"
           required
-          defaultValue={proposeName(name)}
+          defaultValue={proposed ?? name}
         />
       </FormDialog>
     ));
   return (
     <li>
-      <FileLabel name={path}>{!WITHOUT_DETAIL.includes(cause) && sentence(reason)}</FileLabel>
+      <FileLabel name={path}>
+        {!WITHOUT_DETAIL.includes(cause) && sentence(reason)}
+        {proposed && ` ${text.proposal(proposed)}`}
+      </FileLabel>
       <div className="row wrap" role="group" aria-label={path}>
         {isKept(cause) && <KeptButtons {...{ folder, cause, path }} />}
-        {item.can_rename && <Button onClick={rename}>{attention.rename}</Button>}
+        {proposed && (
+          <>
+            <ActionButton action={() => actOn(folder, 'rename', { path, name: proposed })}>
+              {text.useName}
+            </ActionButton>
+            <Button onClick={rename}>{attention.rename}</Button>
+          </>
+        )}
         {canIgnore && (
           <ActionButton action={() => actOn(folder, 'ignore', { path })}>
             {attention.ignore}

@@ -127,7 +127,7 @@ export interface Skipped {
   path: string;
   cause: SkipCause;
   reason: string;
-  can_rename: boolean;
+  proposed_name: string | null;
 }
 
 export interface SkippedGroup {

@@ -1,9 +1,14 @@
 //! Turns outcomes and failures into a [`Report`].
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use api_sync_core::{folded, propose_name, split};
+
 use crate::failure::{Failure, SkipCause};
 use crate::folder::actions::parse_copy;
 use crate::folder::report::{Conflict, Held, Report, Skipped, SyncState};
 use crate::folder::{ignore, selection};
+use crate::local::filter::Selection;
 use crate::local::scan::SkippedItem;
 use crate::reconcile::outcome::Outcome;
 use crate::reconcile::pair::Pair;
@@ -68,6 +73,7 @@ fn skipped(report: &mut Report, pair: &Pair, outcome: &Outcome) {
     report.skipped_counts.clear();
     // The held items have their own parts of the report, with what an answer needs.
     let all = outcome.waiting(&pair.root).into_iter().filter(|it| it.cause > SkipCause::HeldMove);
+    let mut taken = BTreeMap::new();
     for SkippedItem { path, cause, reason: text } in all {
         let count = report.skipped_counts.entry(cause).or_default();
         *count += 1;
@@ -76,10 +82,31 @@ fn skipped(report: &mut Report, pair: &Pair, outcome: &Outcome) {
         }
         report.skipped.push(Skipped {
             message: text.without_subject(&path).unwrap_or(text).without_commands(),
-            can_rename: cause.is_about_name()
-                && matches!(pair.host.lookup(&pair.root.join(&path)), Ok(Some(_))),
+            proposed_name: cause
+                .is_about_name()
+                .then(|| propose(pair, &path, &mut taken))
+                .flatten(),
             path,
             cause,
         });
     }
+}
+
+/// Proposes a new name for a local item. `taken` has the folded names and proposals of each folder.
+fn propose(
+    pair: &Pair,
+    path: &str,
+    taken: &mut BTreeMap<String, BTreeSet<String>>,
+) -> Option<String> {
+    let (disk, (folder, name)) = (pair.root.join(path), split(path));
+    pair.host.lookup(&disk).ok()??;
+    let taken = taken.entry(folder.to_owned()).or_insert_with(|| {
+        let names = pair.host.files().names(&pair.root.join(folder)).into_iter().flatten();
+        names.flatten().map(|(name, _)| folded(&name.to_string_lossy())).collect()
+    });
+    let built_in = Selection::default().skipping_leftovers(true);
+    let proposal =
+        propose_name(name, |it| taken.contains(&folded(it)) || built_in.is_leftover(it))?;
+    taken.insert(folded(&proposal));
+    Some(proposal)
 }

@@ -101,8 +101,8 @@ pub struct Skipped {
     pub path: String,
     pub cause: SkipCause,
     pub message: Message,
-    /// Another local name would let it sync.
-    pub can_rename: bool,
+    /// A free name with which it would sync, if its own is the cause.
+    pub proposed_name: Option<String>,
 }
 
 /// Something that happened once.

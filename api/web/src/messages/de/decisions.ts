@@ -43,6 +43,8 @@ export const decisionsText = {
     uploadAll: 'Alle hochladen',
     keepLocal: 'Lokal behalten',
     keepAllLocal: 'Alle lokal behalten',
+    proposal: (name: string) => `Als „${name}“ würde das Element synchronisiert.`,
+    useName: 'Namen übernehmen',
     ignoreAll: 'Alle ignorieren',
     ignored: (count: number) =>
       `${plural(count, 'Element', 'Elemente')} auf diesem Computer ignoriert.`,

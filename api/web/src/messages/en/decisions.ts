@@ -42,6 +42,8 @@ export const decisionsText = {
     uploadAll: 'Upload all',
     keepLocal: 'Keep local',
     keepAllLocal: 'Keep all local',
+    proposal: (name: string) => `It would sync as “${name}”.`,
+    useName: 'Use this name',
     ignoreAll: 'Ignore all',
     ignored: (count: number) => `${plural(count, 'item')} ignored on this computer.`,
     items: (count: number) => `Show ${plural(count, 'item')}`,

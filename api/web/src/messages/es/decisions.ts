@@ -43,6 +43,8 @@ export const decisionsText = {
     uploadAll: 'Subir todo',
     keepLocal: 'Mantener en local',
     keepAllLocal: 'Mantener todo en local',
+    proposal: (name: string) => `Se sincronizaría como «${name}».`,
+    useName: 'Usar este nombre',
     ignoreAll: 'Ignorar todo',
     ignored: (count: number) =>
       `${plural(count, 'elemento ignorado', 'elementos ignorados')} en este equipo.`,

@@ -44,6 +44,8 @@ export const decisionsText = {
     uploadAll: 'Tout envoyer',
     keepLocal: 'Garder en local',
     keepAllLocal: 'Tout garder en local',
+    proposal: (name: string) => `Le nom «\u00a0${name}\u00a0» permettrait la synchronisation.`,
+    useName: 'Utiliser ce nom',
     ignoreAll: 'Tout ignorer',
     ignored: (count: number) =>
       `${plural(count, 'élément ignoré', 'éléments ignorés')} sur cet ordinateur.`,

@@ -43,6 +43,8 @@ export const decisionsText = {
     uploadAll: 'Alles uploaden',
     keepLocal: 'Lokaal houden',
     keepAllLocal: 'Alles lokaal houden',
+    proposal: (name: string) => `Als ‘${name}’ wordt het wel gesynchroniseerd.`,
+    useName: 'Deze naam gebruiken',
     ignoreAll: 'Alles negeren',
     ignored: (count: number) => `${plural(count, 'item', 'items')} genegeerd op deze computer.`,
     items: (count: number) => `${plural(count, 'item', 'items')} tonen`,
