@@ -1,11 +1,19 @@
 //! The list of recently synced changes.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use api_sync::folder::{Author, ChangeKind, SyncedChange, Undo};
 use serde::{Deserialize, Serialize, Serializer};
 
-const ENTRIES_MAX: usize = 100;
+/// Beyond the newest `RECENT_MAX` entries, only those with an undo are kept.
+const RECENT_MAX: usize = 100;
+/// A list that exceeds `ENTRIES_MAX` is cut to `ENTRIES_KEPT`.
+const ENTRIES_MAX: usize = 1_000;
+const ENTRIES_KEPT: usize = 900;
+/// One user's changes of one kind in one folder are a bulk change, unless they are this far apart.
+const BULK_GAP_MS: i64 = 60_000;
+/// A bulk change that is cut keeps this many of its first entries, and of its last.
+const BULK_END: usize = 50;
 /// How long after an item's arrival in one folder its deletion in another is the same move.
 const MOVE_MS: i64 = 60_000;
 /// More new files than this in one folder become one entry, unless they are this far apart.
@@ -155,33 +163,88 @@ pub(crate) fn record(
         merge_new_files(list, &mut new);
     }
     list.push_front(new);
-    while list.len() > ENTRIES_MAX {
-        // In the older half, the entries with an undo go last.
-        let plain = list.iter().rposition(|old| old.undo.is_none());
-        list.remove(plain.filter(|index| *index >= ENTRIES_MAX / 2).unwrap_or(ENTRIES_MAX));
+    if list.get(RECENT_MAX).is_some_and(|old| old.undo.is_none()) {
+        list.remove(RECENT_MAX);
+    }
+    if list.len() > ENTRIES_MAX {
+        shorten(list);
+    }
+}
+
+/// Returns the ids of each bulk change, newest first. A single change is one too.
+fn bulk_changes(list: &VecDeque<Activity>) -> Vec<Vec<u64>> {
+    let mut bulks: Vec<(&Activity, Vec<u64>)> = Vec::new();
+    for entry in list {
+        let mut near = bulks.iter_mut().filter(|it| it.0.time_ms - entry.time_ms < BULK_GAP_MS);
+        let found = near.find(|(later, _)| {
+            (later.kind, &later.folder_id, &later.author_id)
+                == (entry.kind, &entry.folder_id, &entry.author_id)
+        });
+        match found {
+            Some((oldest, ids)) => {
+                *oldest = entry;
+                ids.push(entry.id);
+            }
+            None => bulks.push((entry, vec![entry.id])),
+        }
+    }
+    bulks.into_iter().map(|(_, ids)| ids).collect()
+}
+
+/// Drops entries from the middle of the largest bulk changes, so that those displace no other undo.
+/// Only then do the oldest entries go.
+fn shorten(list: &mut VecDeque<Activity>) {
+    let mut bulks = bulk_changes(list);
+    bulks.sort_by_key(|ids| std::cmp::Reverse(ids.len()));
+    let middles = bulks.iter().flat_map(|ids| ids.iter().skip(BULK_END).rev().skip(BULK_END));
+    let dropped = BTreeSet::from_iter(middles.take(list.len() - ENTRIES_KEPT));
+    list.retain(|entry| !dropped.contains(&entry.id));
+    if list.len() > ENTRIES_MAX {
+        list.truncate(ENTRIES_KEPT);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Author, ChangeKind, ENTRIES_MAX, SyncedChange, Undo, VecDeque, record};
+    use super::{Activity, Author, ChangeKind, SyncedChange, Undo, VecDeque, record};
+    use super::{BULK_GAP_MS, ENTRIES_MAX, RECENT_MAX};
+
+    /// Records a move, which has an undo, or a new file.
+    fn add(list: &mut VecDeque<Activity>, id: u64, time_ms: i64, folder: &str, is_move: bool) {
+        let change = SyncedChange {
+            kind: if is_move { ChangeKind::Moved } else { ChangeKind::Downloaded },
+            path: format!("{folder}{id}"),
+            item_id: Some(id.to_string()),
+            author: Author::Unknown,
+            undo: is_move.then(|| Undo::MoveBack { from: "old".to_owned() }),
+        };
+        record(list, (id, time_ms), "folder", None, change);
+    }
 
     #[test]
     fn many_new_files_do_not_displace_an_undo() {
-        for (folder, rows, newest) in [("", ENTRIES_MAX, "999"), ("a/b/", 2, "a/b")] {
+        for (folder, rows, newest) in [("", RECENT_MAX + 1, "999"), ("a/b/", 2, "a/b")] {
             let mut list = VecDeque::new();
-            for id in 0..1_000 {
-                let change = SyncedChange {
-                    kind: if id == 0 { ChangeKind::Moved } else { ChangeKind::Downloaded },
-                    path: format!("{folder}{id}"),
-                    item_id: Some(id.to_string()),
-                    author: Author::Unknown,
-                    undo: (id == 0).then(|| Undo::MoveBack { from: "old".to_owned() }),
-                };
-                record(&mut list, (id, 0), "folder", None, change);
-            }
+            (0..1_000).for_each(|id| add(&mut list, id, 0, folder, id == 0));
             assert_eq!((list.len(), list[0].path.as_str()), (rows, newest));
             assert!(list[rows - 1].undo.is_some());
         }
+    }
+
+    #[test]
+    fn a_bulk_change_displaces_no_earlier_undo() {
+        let mut list = VecDeque::new();
+        for id in 0..3_000_u64 {
+            add(&mut list, id, id.min(200).cast_signed() * BULK_GAP_MS, "", true);
+        }
+        let is_listed = |id: u64| list.iter().any(|entry| entry.id == id);
+        assert!(list.len() <= ENTRIES_MAX && (0..=200).chain([2_999]).all(is_listed));
+    }
+
+    #[test]
+    fn without_a_bulk_change_the_oldest_entries_go() {
+        let mut list = VecDeque::new();
+        (0..1_050_u64).for_each(|id| add(&mut list, id, id.cast_signed() * BULK_GAP_MS, "", true));
+        assert!(list.iter().map(|entry| entry.id).eq((101..1_050).rev()));
     }
 }

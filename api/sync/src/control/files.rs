@@ -12,7 +12,7 @@ use crate::native::host;
 const ADDRESS: &str = "address.json";
 const ADDRESS_MAX: usize = 1 << 10;
 const ACTIVITY: &str = "activity.json";
-const ACTIVITY_MAX: usize = 2 << 20;
+const ACTIVITY_MAX: usize = 16 << 20;
 const INSTANCE_LOCK: &str = "instance.lock";
 
 /// Where the app listens on loopback. Both values change at every start.
