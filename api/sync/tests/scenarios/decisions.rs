@@ -331,3 +331,30 @@ async fn every_item_syncs_under_its_proposed_name() {
         ["Acme Inc (2)/a", "Meeting 10-30.txt", "PLAN (2)", "acme inc", "plan", "x_", "x_ (2)"];
     assert_eq!(folder.on_server(), expected);
 }
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_colleagues_rename_asks_only_about_ignored_items_that_could_be_uploaded() {
+    let mut folder = Driven::new(&["old/a"]).await;
+    std::os::unix::fs::symlink("a", folder.ann.path("old/link")).expect("linked");
+    for path in ["old/link", "old/what?", "old/notes"] {
+        assert_eq!(folder.act(Action::Ignore { path: path.to_owned() }), Ok(()));
+    }
+    ["old/what?", "old/notes"].iter().for_each(|path| folder.ann.write(path, b"mine"));
+    assert_eq!(folder.round().await.skipped, []);
+    folder.share.rename("old", "new");
+    for _ in 0..2 {
+        let listed = folder.round().await.skipped.into_iter().map(|it| (it.path, it.cause));
+        assert_eq!(Vec::from_iter(listed), [("new/notes".to_owned(), SkipCause::FormerlyIgnored)]);
+    }
+    assert_eq!(folder.on_server(), ["new/a"]);
+}
+
+#[tokio::test]
+async fn a_folder_is_not_syncing_while_a_change_waits_for_an_open_document() {
+    let mut folder = Driven::new(&["plan.odt"]).await;
+    folder.ann.write(".~lock.plan.odt#", b"ann");
+    folder.share.write("plan.odt", b"theirs");
+    let report = folder.round().await;
+    assert_eq!((report.state, report.skipped[0].cause), (SyncState::UpToDate, SkipCause::Open));
+}

@@ -4,6 +4,7 @@ import {
   FolderSearch,
   GitCompareArrows,
   Info,
+  Pause,
   Trash2,
   TriangleAlert,
 } from 'lucide-react';
@@ -27,6 +28,7 @@ import {
   isStopped,
   needsAttention,
   type Snapshot,
+  unconfirmedFolders,
 } from './model';
 import { MoveQuestionCard } from './MoveQuestionCard';
 import { ActionButton } from './parts';
@@ -70,6 +72,20 @@ function Stopped({ folder, dialogs }: FolderProps) {
       <div className="row wrap">
         {isMissing && <Locate folder={folder} dialogs={dialogs} />}
         <Retry folder={folder} />
+        <Button onClick={() => confirmStop(dialogs, folder)}>{desktopText.folders.stop}</Button>
+      </div>
+    </Issue>
+  );
+}
+
+function Unconfirmed({ folder, dialogs }: FolderProps) {
+  const { name, error } = folder;
+  return (
+    <Issue icon={Pause} title={text.failed(name)} hint={error && describeProblem(error)}>
+      <div className="row wrap">
+        <ActionButton action={() => actOn(folder, 'resume')}>
+          {desktopText.folders.resume}
+        </ActionButton>
         <Button onClick={() => confirmStop(dialogs, folder)}>{desktopText.folders.stop}</Button>
       </div>
     </Issue>
@@ -173,6 +189,8 @@ export function AttentionPage({ state }: { state: Snapshot }) {
   const folders = state.folders.filter(
     (folder) => countIssues(folder) > 0 || folder.skipped_groups.length > 0,
   );
+  const unconfirmed = unconfirmedFolders(state);
+  const count = folders.length + unconfirmed.length + state.notices.length;
   if (!isSignedIn(state)) {
     return (
       <Page title={text.title}>
@@ -182,12 +200,15 @@ export function AttentionPage({ state }: { state: Snapshot }) {
   }
   return (
     <Page title={text.title}>
+      {unconfirmed.map((folder) => (
+        <Unconfirmed key={folder.id} folder={folder} dialogs={dialogs} />
+      ))}
       {folders.map((folder) => (
         <FolderIssues key={folder.id} folder={folder} dialogs={dialogs} />
       ))}
       <AccountFolderIssues state={state} dialogs={dialogs} />
       {state.notices.length > 0 && <Notices notices={state.notices} />}
-      {folders.length + state.notices.length + countAccountIssues(state) === 0 && (
+      {count + countAccountIssues(state) === 0 && (
         <EmptyState icon={CircleCheck} title={text.empty} hint={text.emptyHint} />
       )}
       {dialogs.element}

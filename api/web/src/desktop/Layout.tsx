@@ -7,7 +7,7 @@ import { countAccountIssues } from './AccountFolderIssues';
 import { ActivityPage } from './ActivityPage';
 import { AttentionPage } from './AttentionPage';
 import { FoldersPage } from './FoldersPage';
-import { countIssues, isSignedIn, type Snapshot } from './model';
+import { countIssues, isSignedIn, type Snapshot, unconfirmedFolders } from './model';
 import { Brand } from './parts';
 import { PauseControl } from './PauseControl';
 import { SettingsPage } from './SettingsPage';
@@ -24,7 +24,8 @@ export function Layout({ state }: { state: Snapshot }) {
   const screen = SCREENS.find(({ path }) => path === location) ?? SCREENS[0];
   const issues = isSignedIn(state)
     ? state.folders.reduce((sum, it) => sum + countIssues(it), state.notices.length) +
-      countAccountIssues(state)
+      countAccountIssues(state) +
+      unconfirmedFolders(state).length
     : 1;
   return (
     <div className="shell">

@@ -280,3 +280,11 @@ export function countIssues(folder: Folder): number {
   const lists = folder.conflicts.length + folder.questions.length + groups.length;
   return lists + Number(isStopped(folder)) + Number(!!folder.held_deletions);
 }
+
+/**
+ * Returns the folders that were taken over from the command line and wait to be resumed. Beside a
+ * folder that syncs they need no decision, because they may be one-off copies.
+ */
+export function unconfirmedFolders({ folders }: Snapshot): Folder[] {
+  return folders.every(({ status, error }) => status === 'paused' && !!error) ? folders : [];
+}

@@ -61,8 +61,7 @@ pub fn outcome(report: &mut Report, pair: &Pair, outcome: &Outcome) {
         report.message = Some("an empty folder has taken the place of the synced one".into());
         report.hint = Some("connect its disk, or restore the files from the server".into());
     } else {
-        let is_syncing =
-            outcome.has_work_left() || report.skipped_counts.contains_key(&SkipCause::Open);
+        let is_syncing = outcome.has_work_left();
         state(report, if is_syncing { SyncState::Syncing } else { SyncState::UpToDate });
     }
 }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_sync_core::{Base, Inode, Step, Trees, join, rename, split};
+use node_base::Name;
 
 use crate::failure::{Cause, Failure, SkipCause};
 use crate::folder::actions;
@@ -96,6 +97,11 @@ fn lookup(pair: &Pair, path: &str) -> Option<Kind> {
     if found.is_some() || path.is_ascii() { found } else { respelled() }
 }
 
+fn cannot_sync(pair: &Pair, path: &str) -> bool {
+    Name::new(split(path).1, pair.policy).is_err()
+        || matches!(pair.host.lookup(&pair.root.join(path)), Ok(Some(Kind::Other)))
+}
+
 /// Drops the items that `patterns` cover again, and the undecided ones that only the server has.
 /// Any other missing item may be in the middle of a save. Lists those that either side has.
 pub(super) fn review(
@@ -110,6 +116,11 @@ pub(super) fn review(
         let there = view.nodes.find(pair.root_id(), &path)?.map(|it| it.is_folder());
         if let Some(is_folder) = here.or(there) {
             if !is_taken(patterns, &path, is_folder) || here.is_none() && !is_decided {
+                continue;
+            }
+            // Uploading is no choice for these, so they stay ignored.
+            if there.is_none() && cannot_sync(pair, &path) {
+                kept.insert(path, true);
                 continue;
             }
             let reason = match is_decided {
