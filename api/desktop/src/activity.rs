@@ -199,9 +199,7 @@ fn shorten(list: &mut VecDeque<Activity>) {
     let middles = bulks.iter().flat_map(|ids| ids.iter().skip(BULK_END).rev().skip(BULK_END));
     let dropped = BTreeSet::from_iter(middles.take(list.len() - ENTRIES_KEPT));
     list.retain(|entry| !dropped.contains(&entry.id));
-    if list.len() > ENTRIES_MAX {
-        list.truncate(ENTRIES_KEPT);
-    }
+    list.truncate(ENTRIES_KEPT);
 }
 
 #[cfg(test)]

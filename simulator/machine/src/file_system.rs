@@ -55,7 +55,11 @@ impl Process {
 impl FileSystem for Process {
     fn stat(&self, path: &Path) -> io::Result<Stat> {
         let (kernel, item) = self.enter_at(Operation::read("stat", path))?;
-        Ok(kernel.tree[item].stat())
+        let mut stat = kernel.tree[item].stat();
+        if kernel.options.numbers_spellings && !path.ends_with(kernel.tree[item].name()) {
+            stat.inode.number = !stat.inode.number;
+        }
+        Ok(stat)
     }
 
     fn list(

@@ -55,6 +55,8 @@ pub struct MachineOptions {
     pub folds_case: bool,
     /// With `folds_case`, `Straße` and `Strasse` are one name too, as on APFS.
     pub folds_fully: bool,
+    /// With `folds_case`, another spelling of a name has another inode, as on exFAT through FUSE.
+    pub numbers_spellings: bool,
     /// Those of the synced volume.
     pub time_limits: TimeLimits,
     /// On the synced volume, locking a file fails with `Unsupported`.

@@ -110,6 +110,21 @@ async fn an_excluded_namesake_receives_nothing_and_a_respelling_is_followed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_change_of_case_arrives_where_each_spelling_has_its_own_inode() {
+    let share = Share::new().await;
+    share.write("reports/may", b"may");
+    share.write("notes", b"notes");
+    let exfat = MachineOptions { folds_case: true, numbers_spellings: true, ..Default::default() };
+    let pc = Computer::new(&share, exfat);
+    pc.sync().await;
+    share.rename("reports", "Reports");
+    share.rename("notes", "NOTES");
+    share.write("Reports/june", b"june");
+    pc.sync().await;
+    assert_eq!(pc.files(), ["NOTES", "Reports/june", "Reports/may"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_of_any_date_reach_fat_without_locks_and_are_not_sent_back() {
     let share = Share::new().await;
     let source = Computer::new(&share, MachineOptions::default());
