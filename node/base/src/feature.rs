@@ -333,3 +333,5 @@ pub const KEPT_END_DATES: u32 = 7;
 pub const HIDDEN_GUEST_ADDRESSES: u32 = 7;
 /// An update that rclone deletes and repeats is a save.
 pub const REPEATED_RCLONE_UPDATES: u32 = 7;
+/// A restored folder is merged with the one that a sync client created in its place.
+pub const FOLDER_STAND_INS: u32 = 7;

@@ -39,6 +39,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
 /// The file or folder that the caller next creates under a declared name, within seven days, is no
 /// more open than its predecessor. An item that already has the name is restricted at once. From
 /// feature level 5, a declaration also covers a file that the caller moves from another share.
+/// From level 7, a folder whose predecessor is in the trash is merged into it on a restore.
 #[route(post, path = "/sync/predecessors", tag = "sync", request_body = DeclarePredecessors,
     responses((status = 200, description = "One status per declaration.",
         body = DeclaredPredecessors)))]

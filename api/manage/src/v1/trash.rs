@@ -95,7 +95,8 @@ struct RestoreItemQuery {
 ///
 /// The item returns to its folder, or to the share's root if that folder is gone. For a caller who
 /// cannot read the root, it is the nearest folder above instead. If its name is taken, a suffix is
-/// added. A retained version returns to its file, which is then the response.
+/// added, unless a folder was declared to replace it: then they are merged. A retained version
+/// returns to its file, which is then the response.
 #[route(
     post, path = "/trash/{type}/{id}/restore", operation_id = "restore_item", tag = "trash",
     params(("type" = api_types::v1::ItemType, Path), ("id" = String, Path), RestoreItemQuery),

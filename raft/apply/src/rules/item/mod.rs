@@ -12,6 +12,7 @@ pub(crate) mod index;
 pub(crate) mod purge;
 pub(crate) mod relocate;
 pub(crate) mod restored;
+mod stand_in;
 pub(crate) mod subtree;
 mod sweep;
 #[cfg(test)]

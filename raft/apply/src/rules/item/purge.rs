@@ -52,8 +52,8 @@ pub(crate) fn item(txn: &mut Txn<'_>, id: ItemId, descendants: Descendants) -> R
     execute(txn, id, descendants, true)
 }
 
-/// Purges a temporary file whose content lives on in another file of the same share.
-pub(crate) fn temporary_file(txn: &mut Txn<'_>, id: ItemId) -> Result<(), Abort> {
+/// Purges an empty folder, or a temporary file whose content lives on in the same share.
+pub(crate) fn without_content(txn: &mut Txn<'_>, id: ItemId) -> Result<(), Abort> {
     execute(txn, id, Descendants::Check, false)
 }
 

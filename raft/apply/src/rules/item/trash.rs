@@ -1,6 +1,6 @@
 //! Moves items to the trash and restores them. Only the top item changes, whatever its subtree's
-//! size. A restore never overwrites: it picks a free name. Share admins can also restore *retained*
-//! items, which others have purged or moved out of the share.
+//! size. A restore never overwrites: it picks a free name, or merges a folder with its stand-in.
+//! Share admins can also restore *retained* items, which others have purged or moved away.
 
 use node_base::{Name, NamePolicy, Permission, TenantId, feature};
 use raft_meta::access::administers_share;
@@ -160,13 +160,17 @@ pub(crate) fn restore(txn: &mut Txn<'_>, id: ItemId) -> Result<ItemView, Abort> 
     }
     let mut draft = feed_draft(id, &item, ChangeKind::Restored);
     draft.subtree = matches!(id, ItemId::Folder(_));
-    draft.old = (old != (item.parent, item.name.clone())).then_some(old);
+    let is_displaced = draft.subtree && item.parent == old.0 && item.name != old.1;
+    draft.old = (old != (item.parent, item.name.clone())).then(|| old.clone());
     feed::append(txn, tenant, item.share, draft)?;
     let action = match id {
         ItemId::Folder(_) => "folder.restored",
         ItemId::File(_) => "file.restored",
     };
     record_change(txn, action, &chain, Vec::new())?;
+    if is_displaced {
+        super::stand_in::merge(txn, id, &old.1)?;
+    }
     super::view(txn, id)
 }
 

@@ -1,7 +1,8 @@
 //! Lets a sync client declare the *predecessor* of a file that it will upload: the item that its
 //! content comes from. The new file then gets that item's ACL restrictions from its first commit.
+//! A folder whose predecessor is a deleted folder also becomes its stand-in.
 
-use node_base::{Duration, Permission, ShareId};
+use node_base::{Duration, Permission, ShareId, feature};
 use raft_meta::query::tree::holder;
 use raft_schema::caller::Scope;
 use raft_schema::command::ParentRef;
@@ -49,13 +50,19 @@ fn declare(
     share: ShareId,
     declaration: &Declaration,
 ) -> Result<DeclarationStatus, Abort> {
-    let (tenant, user) = txn.author()?;
+    let (tenant, _) = txn.author()?;
     let mut source = None;
     if let Some(predecessor) = declaration.predecessor {
         let Some(chain) = readable(txn, predecessor)? else {
             return Ok(DeclarationStatus::Unknown);
         };
         if !restrict::is_restricted(txn.reader(), tenant, &chain.items)? {
+            if matches!(predecessor, ItemId::Folder(_))
+                && chain.is_trashed()
+                && txn.level()? >= feature::FOLDER_STAND_INS
+            {
+                let _ = txn.attempt(|txn| declare_stand_in(txn, share, declaration))?;
+            }
             return Ok(DeclarationStatus::Open);
         }
         source = Some(chain);
@@ -74,17 +81,43 @@ fn declare(
     }
     destination_of(txn, place)?;
     let key = history::key(tenant, folder.target(), &name);
-    let mut row = history::read(txn, &key)?;
-    let others = row.declared.iter().filter(|it| it.item != declaration.predecessor);
-    let has_room = others.filter(|it| it.user == user).count() < PER_USER_MAX;
-    let item = declaration.predecessor.filter(|_| has_room);
+    let item = declaration.predecessor;
+    let item = if has_room(txn, &key, item)? { item } else { None };
+    store(txn, &key, item)?;
+    Ok(DeclarationStatus::Restricted)
+}
+
+/// Declares a deleted folder without restrictions, which must never make the result private.
+fn declare_stand_in(
+    txn: &mut Txn<'_>,
+    share: ShareId,
+    declaration: &Declaration,
+) -> Result<(), Abort> {
+    let (tenant, _) = txn.author()?;
+    let folder = destination_of(txn, ParentRef { share, parent: declaration.parent })?;
+    let name = parse_name(&declaration.name, &folder)?;
+    let key = history::key(tenant, folder.target(), &name);
+    if holder(txn.reader(), tenant, &folder, &name, None)?.is_none()
+        && has_room(txn, &key, declaration.predecessor)?
+    {
+        store(txn, &key, declaration.predecessor)?;
+    }
+    Ok(())
+}
+
+fn has_room(txn: &Txn<'_>, key: &history::NameKey, item: Option<ItemId>) -> Result<bool, Abort> {
+    let (user, declared) = (txn.author()?.1, history::read(txn, key)?.declared);
+    Ok(declared.iter().filter(|it| it.item != item && it.user == user).count() < PER_USER_MAX)
+}
+
+fn store(txn: &mut Txn<'_>, key: &history::NameKey, item: Option<ItemId>) -> Result<(), Abort> {
+    let (user, mut row) = (txn.author()?.1, history::read(txn, key)?);
     row.declared.retain(|it| (it.user, it.item) != (user, item));
     if row.declared.len() >= PER_NAME_MAX {
         return Err(too_many(PER_NAME_MAX).into());
     }
     row.declared.push(DeclaredPredecessor { user, item, until: txn.now.after(DECLARATION_KEPT) });
-    history::write(txn, &key, row)?;
-    Ok(DeclarationStatus::Restricted)
+    Ok(history::write(txn, key, row)?)
 }
 
 /// A user who may delete a file can take it from the others anyway.

@@ -36,6 +36,22 @@ pub(super) fn folder_key(tenant: TenantId, folder: Target) -> NameKey {
     (tenant, folder, String::new())
 }
 
+/// Returns the key under which a folder lists the deleted folders that it was declared to replace.
+pub(super) fn stand_in_key(tenant: TenantId, folder: ItemId) -> NameKey {
+    (tenant, Target::Item(folder), "/".to_owned())
+}
+
+/// Returns whether a folder was declared to replace `restored`, which may have left the trash.
+pub(crate) fn stands_in_for(
+    txn: &Txn<'_>,
+    tenant: TenantId,
+    folder: ItemId,
+    restored: ItemId,
+) -> Result<bool, TableError> {
+    let row = table::get::<NameHistories>(txn.reader(), &stand_in_key(tenant, folder))?;
+    Ok(row.is_some_and(|row| row.former.iter().any(|former| former.item == restored)))
+}
+
 /// Returns the part of a name's history that still counts.
 pub(super) fn read(txn: &Txn<'_>, key: &NameKey) -> Result<NameHistory, TableError> {
     let mut row = table::get::<NameHistories>(txn.reader(), key)?.unwrap_or_default();

@@ -170,8 +170,11 @@ pub(super) fn restrict_for(
         return Err(Refusal::TokenLimited.into());
     }
     if matches!((id, predecessor), (ItemId::Folder(_), ItemId::Folder(_))) && source.is_trashed() {
-        let key = history::folder_key(tenant(txn)?, Target::Item(id));
-        history::add_former(txn, &key, FormerItem { item: predecessor, until: None })?;
+        let (tenant, former) = (tenant(txn)?, FormerItem { item: predecessor, until: None });
+        history::add_former(txn, &history::folder_key(tenant, Target::Item(id)), former)?;
+        if (age, fact) == (Age::New, Fact::Content) && txn.level()? >= feature::FOLDER_STAND_INS {
+            history::add_former(txn, &history::stand_in_key(tenant, id), former)?;
+        }
     }
     restrict::carry_over(txn, &source, &chain, (age, fact))
 }

@@ -192,7 +192,7 @@ impl ResolvedTransfer<'_> {
     fn purge_or_trash(&self, txn: &mut Txn<'_>) -> Result<bool, Abort> {
         let id = self.command.item;
         let purge = |txn: &mut Txn<'_>| match self.source.share_id == self.folder.share_id {
-            true => purge::temporary_file(txn, id),
+            true => purge::without_content(txn, id),
             false => purge::item(txn, id, Descendants::Check),
         };
         if self.is_temporary()? && self.is_fresh(txn)? && txn.attempt(purge)?.is_ok() {

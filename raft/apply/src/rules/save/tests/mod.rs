@@ -3,6 +3,7 @@
 mod drafts;
 mod facts;
 mod random_acls;
+mod stand_ins;
 
 use node_base::{Duration, Permission, PermissionSet, Role, UserId};
 use raft_schema::caller::{Caller, UserCaller};
