@@ -172,6 +172,8 @@ pub(crate) struct Folder {
     pub(crate) rescans: u64,
     pub(crate) conflicts: Vec<Conflict>,
     pub(crate) held_deletions: Option<HeldDeletions>,
+    /// They are sent by themselves, so they need no decision.
+    pub(crate) delayed_deletions: Option<HeldDeletions>,
     /// A question that two folders report is listed in only one of them.
     pub(crate) questions: Vec<MoveQuestion>,
     /// The first items of each cause.

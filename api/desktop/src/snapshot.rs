@@ -4,7 +4,7 @@ mod account_folder;
 mod questions;
 
 use api_language::Message;
-use api_sync::folder::{KnownFolder, Report, SkipCause, SyncState, excluded_paths};
+use api_sync::folder::{Held, KnownFolder, Report, SkipCause, SyncState, excluded_paths};
 use api_sync::preset;
 
 use crate::model::{
@@ -143,16 +143,21 @@ fn folder(state: &State, known: &KnownFolder, settings: &FolderSettings) -> Fold
         conflicts: conflicts
             .map(|it| Conflict { path: it.path, copy: it.copy, is_own: it.is_own })
             .collect(),
-        held_deletions: report.held.clone().map(|held| HeldDeletions {
-            id: held.id,
-            paths: held.paths,
-            files: held.files,
-            disk_missing: held.disk_missing,
-        }),
+        held_deletions: report.held.clone().map(deletions),
+        delayed_deletions: report
+            .delayed
+            .clone()
+            .filter(|_| status == FolderStatus::Syncing)
+            .map(deletions),
         questions: report.questions.clone(),
         skipped: skipped.collect(),
         skipped_groups: report.skipped_counts.iter().map(skipped_group).collect(),
     }
+}
+
+fn deletions(held: Held) -> HeldDeletions {
+    let Held { id, paths, files, disk_missing } = held;
+    HeldDeletions { id, paths, files, disk_missing }
 }
 
 fn skipped_group((&cause, &count): (&SkipCause, &usize)) -> SkippedGroup {

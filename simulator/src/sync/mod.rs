@@ -7,6 +7,7 @@
 
 mod account;
 mod checks;
+mod deleted_folder;
 mod device;
 mod false_alarms;
 mod files;
@@ -103,6 +104,9 @@ pub(crate) async fn run(cluster: &Cluster, run: &Run, options: SyncOptions) -> V
     } else if violations.is_empty() {
         violations.extend(Box::pin(fixture.check_ignore_file(run.options.seed)).await.err());
         let has_members = !options.shares_folders();
+        if violations.is_empty() && has_members {
+            violations.extend(Box::pin(fixture.check_deleted_folder(run.options.seed)).await.err());
+        }
         if let Some(routine) = options.routine.filter(|_| violations.is_empty() && has_members) {
             violations
                 .extend(Box::pin(fixture.check_routine(routine, run.options.seed)).await.err());

@@ -223,25 +223,34 @@ fn the_only_file_may_be_deleted_but_not_most_files_piece_by_piece() {
     fs::remove_file(it.root.join("My files/only.dat")).unwrap();
     wait("it is deleted", || count(&mine) == 0);
 
-    (0..60).for_each(|at| it.write(&format!("My files/{at}.dat"), &at.to_string()));
-    wait("all are uploaded", || count(&mine) == 60);
+    (0..90).for_each(|at| it.write(&format!("My files/{at}.dat"), &at.to_string()));
+    wait("all are uploaded", || count(&mine) == 90);
     let delete = |at: usize| fs::remove_file(it.root.join(format!("My files/{at}.dat"))).unwrap();
-    for end in [15, 30] {
-        (end - 15..end).for_each(delete);
-        wait("the piece is deleted", || count(&mine) == 60 - end);
-    }
-    for end in [35, 40] {
-        (end - 5..end).for_each(delete);
-        it.app.wait_for("/folders/0/held_deletions/files", end - 30);
-    }
-    assert_eq!(count(&mine), 30);
+    let decide = |list: &str| {
+        let state = it.app.state();
+        let decision = json!({"id": state["folders"][0][list]["id"], "action": "delete"});
+        it.app.call(&format!("POST {}/deletions", folder_route(&state, "My files")), decision);
+    };
+    (0..15).for_each(delete);
+    wait("the piece is deleted", || count(&mine) == 75);
+    (15..30).for_each(delete);
+    let state = it.app.wait_for("/folders/0/delayed_deletions/files", 15);
+    assert_eq!((count(&mine), &state["folders"][0]["needs_attention"]), (75, &json!(false)));
+    decide("delayed_deletions");
+    wait("they are deleted now", || count(&mine) == 60);
+
+    (30..45).for_each(delete);
+    wait("a new series has begun", || count(&mine) == 45);
+    (45..55).for_each(delete);
+    it.app.wait_for("/folders/0/delayed_deletions/files", 10);
+    (55..65).for_each(delete);
+    it.app.wait_for("/folders/0/held_deletions/files", 20);
+    assert_eq!(count(&mine), 45);
     wait("the sent ones are reported", || {
         it.app.state().to_string().contains("reached the server")
     });
-    let state = it.app.state();
-    let decision = json!({"id": state["folders"][0]["held_deletions"]["id"], "action": "delete"});
-    it.app.call(&format!("POST {}/deletions", folder_route(&state, "My files")), decision);
-    wait("the confirmed ones are deleted", || count(&mine) == 20);
-    delete(40);
-    wait("a new series has begun", || count(&mine) == 19);
+    decide("held_deletions");
+    wait("the confirmed ones are deleted", || count(&mine) == 25);
+    delete(65);
+    wait("another series has begun", || count(&mine) == 24);
 }

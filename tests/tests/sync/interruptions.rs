@@ -22,7 +22,7 @@ fn a_save_whose_response_was_lost_does_not_conflict_with_the_next() {
 }
 
 #[test]
-fn an_interrupted_restore_brings_back_only_the_edited_file() {
+fn an_interrupted_upload_to_a_deleted_folder_brings_back_only_the_edited_file() {
     with_team("mkdir box; for n in a b c; do echo $n > box/$n; done", |ann, bob| {
         bob.device.client.run(&["rm", "-r", "Team:/box"]);
         ann.shell("echo edit > box/b");

@@ -10,6 +10,7 @@
 
 mod attributes;
 mod concurrency;
+mod deleted;
 mod editors;
 mod guard;
 mod identity;

@@ -274,6 +274,7 @@ impl Planner {
             other_folder: false,
             accept_deletions: false,
             // Servers do not keep the ids of folders stable, so a new id is no sign of a lost disk.
+            detects_unmounts: false,
             last_scan: Some(i64::MIN),
             held: BTreeSet::new(),
             refused: BTreeSet::new(),

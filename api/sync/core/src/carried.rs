@@ -1,6 +1,6 @@
-//! Finds the deleted items that local changes in a moved folder need.
+//! Finds the deleted files that local edits in a moved folder need.
 //!
-//! A folder that changes its share or gains readers leaves its trash behind. Only an item that is
+//! A folder that changes its share or gains readers leaves its trash behind. Only a file that is
 //! restored before that move keeps its id and versions.
 
 use std::collections::BTreeSet;
@@ -10,16 +10,16 @@ use crate::options::Options;
 use crate::step::Step;
 use crate::tree::{Base, Local, Remote, Trees, split};
 
-/// A new or changed local entry in a folder that is about to move on the server.
+/// A file that the server has deleted, in a folder that is about to move there. Only its stamp is
+/// known to have changed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CarriedChange<'a> {
     pub local: &'a str,
-    /// The base paths of the items at and above it that the server lacks, nearest first.
-    /// Never empty. If the first is a file, only its stamp is known to have changed.
-    pub deleted: Vec<&'a str>,
+    pub base: &'a str,
 }
 
-/// Returns the changes whose items must be restored before the moves in `steps`.
+/// Returns the files that must be restored before the moves in `steps`. Those in a deleted folder
+/// are left out, because that stays whole in the trash.
 pub fn carried_changes<'a, 's>(
     trees: &'a Trees,
     options: &Options,
@@ -37,29 +37,18 @@ pub fn carried_changes<'a, 's>(
     let matching = Matching::of(trees, options);
     let there = BTreeSet::from_iter(trees.remote.values().map(Remote::id));
     let base_of = |local: &'a str| trees.base.get_key_value(matching.base_of(local)?);
-    let is_changed = |(path, now): &(&'a String, &Local)| match (base_of(path), now) {
-        (Some((_, Base::File(was))), Local::File(now)) => {
-            was.stamp != now.stamp && !there.contains(&*was.id)
-        }
-        (was, _) => was.is_none(),
-    };
-    let change = |local: &'a str| {
-        let mut deleted = Vec::new();
+    let change = |(local, now): (&'a String, &Local)| {
+        let ((base, Base::File(was)), Local::File(now)) = (base_of(local)?, now) else {
+            return None;
+        };
+        let is_edited = was.stamp != now.stamp && !was.id.is_empty() && !there.contains(&*was.id);
+        // The user may have taken it out of the folder that it would be restored to.
+        let (folder, parent) = base_of(split(local).0)?;
+        let can_return = folder == split(base).0 && there.contains(parent.id());
         let above = |at: &&'a str| Some(split(at).0).filter(|it| !it.is_empty());
-        for at in std::iter::successors(Some(local), above) {
-            let Some((path, base)) = base_of(at).filter(|it| !it.1.id().is_empty()) else {
-                continue;
-            };
-            if moved.contains(base.id()) {
-                return (!deleted.is_empty()).then_some(CarriedChange { local, deleted });
-            }
-            if !there.contains(base.id()) {
-                // The user has taken it out of the folder that it would be restored to.
-                (matching.base_of(split(at).0) == Some(split(path).0)).then_some(())?;
-                deleted.push(path.as_str());
-            }
-        }
-        None
+        let mut folders = std::iter::successors(Some(split(local).0), above).filter_map(base_of);
+        (is_edited && can_return && folders.any(|(_, folder)| moved.contains(folder.id())))
+            .then_some(CarriedChange { local, base })
     };
-    trees.local.iter().filter(is_changed).filter_map(|it| change(it.0)).collect()
+    trees.local.iter().filter_map(change).collect()
 }

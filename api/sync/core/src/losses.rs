@@ -13,6 +13,10 @@ use crate::tree::{Base, Local, Remote, Trees, ancestors, below, current, is_with
 
 /// This many files may always be deleted, unless nothing is left.
 const FEW: usize = 20;
+/// A folder may be emptied of this many files, if it cannot be the mount point of a missing disk.
+const EMPTIED_MAX: usize = 200;
+/// How long a series of more than a few deletions must not grow before it is sent.
+const SERIES_QUIET_MS: i64 = 60_000;
 
 /// Version control systems prune their own files in bulk.
 const REPOSITORIES: [&str; 4] = [".git", ".hg", ".jj", ".svn"];
@@ -33,7 +37,7 @@ pub(crate) fn hold(trees: &Trees, options: &Options, steps: &mut Vec<(Phase, Ste
     plan.lost_files = recent.iter().map(|path| (*path).to_owned()).collect();
     let (remaining, is_empty) = (kept(trees, ""), !has_file(trees, ""));
     let is_all = options.other_folder || is_mass_deletion(recent.len(), remaining, is_empty);
-    let mut scopes = emptied_folders(trees, &recent);
+    let mut scopes = emptied_folders(trees, options, &recent);
     scopes.extend(replaced.iter().cloned());
     let is_suspect = |path: &str, id: &str| {
         let is_exempt = !options.other_folder && is_managed_by_tool(trees, path);
@@ -116,14 +120,22 @@ pub fn is_mass_deletion(lost: usize, kept: usize, is_empty: bool) -> bool {
     lost > 0 && is_empty || lost > FEW && lost > kept
 }
 
-/// Folders that are still there and lost all their files, more than a few.
-fn emptied_folders(trees: &Trees, lost: &[&str]) -> BTreeSet<String> {
+/// Returns how much longer the deletions of a series wait, which has `files` and last grew
+/// `quiet_ms` ago. It may be the start of a move to another disk.
+pub fn series_delay_ms(files: usize, quiet_ms: i64) -> Option<i64> {
+    (files > FEW && (0..SERIES_QUIET_MS).contains(&quiet_ms)).then(|| SERIES_QUIET_MS - quiet_ms)
+}
+
+/// Folders that are still there and lost all their files, more than tidying up explains.
+fn emptied_folders(trees: &Trees, options: &Options, lost: &[&str]) -> BTreeSet<String> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     for folder in lost.iter().flat_map(|path| ancestors(path)) {
         *counts.entry(folder).or_default() += 1;
     }
     let is_emptied = |(folder, count): &(&str, usize)| {
-        *count > FEW
+        // With an inode, `replaced_folders` finds a missing disk.
+        let has_inode = trees.base.get(*folder).is_some_and(|it| it.inode().number != 0);
+        *count > if options.detects_unmounts && has_inode { EMPTIED_MAX } else { FEW }
             && trees.local.get(*folder).is_some_and(Local::is_folder)
             && kept(trees, folder) == 0
     };

@@ -25,6 +25,8 @@ pub struct Options {
     pub other_folder: bool,
     /// Deletions that look like an accident are confirmed.
     pub accept_deletions: bool,
+    /// A local folder's inode shows whether another disk is mounted there.
+    pub detects_unmounts: bool,
     /// When the previous scan began, in nanoseconds since 1970.
     pub last_scan: Option<i64>,
     /// [`crate::Plan::held_ids`] of the previous plan. They stay held until they are confirmed.

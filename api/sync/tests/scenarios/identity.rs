@@ -125,6 +125,41 @@ async fn a_file_that_was_edited_here_and_deleted_there_comes_back_as_itself() {
     assert!(share.is_restricted("pay"));
 }
 
+/// The client has not seen these restrictions, because they were set while it was offline.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn work_in_a_deleted_folder_gets_the_restrictions_of_what_it_replaces_and_no_others() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    for path in ["keep", "moved", "d/pay", "d/open", "d/early", "d/hr/a", "d/e/b", "to/c"] {
+        ann.write(path, path.as_bytes());
+    }
+    ann.sync().await;
+    let ids = ["d", "to"].map(|path| share.find(path));
+    ["d/pay", "d/hr", "to"].iter().for_each(|path| share.restrict(path));
+    ["d/early", "d", "to"].iter().for_each(|path| share.delete(path));
+    for path in ["d/pay", "d/open", "d/early", "d/hr/new", "d/e/new"] {
+        ann.write(path, b"offline");
+    }
+    ann.rename("moved", "to/moved");
+    ann.sync().await;
+    assert_synced(&ann, &share);
+    let files = ["d/e/new", "d/early", "d/hr/new", "d/open", "d/pay", "keep", "to/moved"];
+    assert_eq!(Vec::from_iter(share.files().into_keys()), files);
+    let mut restricted = Vec::from_iter(files.into_iter().chain(["d", "d/e", "d/hr", "to"]));
+    restricted.retain(|path| share.is_restricted(path));
+    assert_eq!(restricted, ["d/pay", "d/hr", "to"]);
+
+    // A folder with a link of its own is not merged, because the link would end.
+    share.publish("to");
+    ids.iter().for_each(|id| share.restore("folder", id));
+    assert_eq!(["d", "to%20(restored)"].map(|path| share.find(path)), ids);
+    ann.sync().await;
+    assert_synced(&ann, &share);
+    let files = ann.files();
+    assert_eq!([&files["d/pay"][..], &files["d/pay (restored)"]], [&b"offline"[..], b"d/pay"]);
+    assert!(files.contains_key("d/hr/a") && files.contains_key("d/hr/new"));
+}
+
 /// C8: nothing that happens to one item changes the permissions of another.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_deletion_of_a_restricted_file_restricts_only_its_own_content() {

@@ -191,7 +191,9 @@ async fn changes_to_deleted_items_stay_in_their_dragged_folder() {
     ann.sync().await;
     assert_synced(&ann, &share);
     assert_eq!(on_server(&share), changed);
-    assert_eq!(["public/d/a", "public/d/e/b", "public/d/f"].map(|path| share.find(path)), ids);
+    let now = ["public/d/a", "public/d/e/b", "public/d/f"].map(|path| share.find(path));
+    // The deleted folders stay whole in the trash.
+    assert_eq!([0, 1, 2].map(|at| now[at] == ids[at]), [true, false, false]);
 }
 
 /// C8: only a real move raises a question.

@@ -17,7 +17,7 @@ import { accountFolderText, decisionsText, desktopText, formsText } from '../mes
 import { chooseDestination } from './AccountFolder';
 import { LinkBrowser } from './LinkDialog';
 import { useShortPath } from './local';
-import { countIssues, type Folder, type Progress } from './model';
+import { countIssues, type Folder, type HeldDeletions, type Progress } from './model';
 import { ActionButton, FolderIcon } from './parts';
 import { PatternsDialog } from './PatternsDialog';
 import { describePauseEnd } from './PauseControl';
@@ -25,6 +25,7 @@ import { actOn, change, describeProblem, folderRoute } from './process';
 import { SelectionDialog } from './SelectionDialog';
 
 const text = desktopText.folders;
+const DELAYED_PATHS = 3;
 
 const TONES: Partial<Record<Folder['status'], string>> = {
   up_to_date: 'badge-success',
@@ -63,6 +64,21 @@ function Transfer({ name, progress }: { name: string; progress: Progress }) {
         <span className="muted">{facts.filter(Boolean).join(' · ')}</span>
         {progress.seconds_left !== null && text.timeLeft(formatDuration(progress.seconds_left))}
       </div>
+    </div>
+  );
+}
+
+function DelayedDeletions({ folder, delayed }: { folder: Folder; delayed: HeldDeletions }) {
+  const shown = delayed.paths.slice(0, DELAYED_PATHS);
+  if (delayed.paths.length > DELAYED_PATHS) shown.push('…');
+  return (
+    <div className="notice small row wrap">
+      <span className="grow wrap-anywhere">
+        {text.delayed(delayed.files)} <span className="muted">{shown.join(', ')}</span>
+      </span>
+      <ActionButton action={() => actOn(folder, 'deletions', { id: delayed.id, action: 'delete' })}>
+        {text.deleteNow}
+      </ActionButton>
     </div>
   );
 }
@@ -164,6 +180,9 @@ export function FolderCard({ folder }: { folder: Folder }) {
       </div>
       {status === 'syncing' && !!progress?.files_total && (
         <Transfer name={name} progress={progress} />
+      )}
+      {folder.delayed_deletions && (
+        <DelayedDeletions folder={folder} delayed={folder.delayed_deletions} />
       )}
       {folder.paused_until_ms !== null && (
         <p className="small muted">{describePauseEnd(folder.paused_until_ms)}</p>

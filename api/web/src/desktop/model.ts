@@ -85,6 +85,7 @@ export interface Folder extends Selection {
   progress: Progress | null;
   conflicts: { path: string; copy: string; is_own: boolean }[];
   held_deletions: HeldDeletions | null;
+  delayed_deletions: HeldDeletions | null;
   questions: MoveQuestion[];
   skipped: Skipped[];
   skipped_groups: SkippedGroup[];

@@ -50,10 +50,6 @@ fn deletions_that_look_like_an_accident_are_held_and_the_rest_syncs() {
     check(&files(0..60), 60);
     check(&files(0..59), 59);
     check(&files(29..60), 31);
-    check(&files(0..25), 25);
-    check(&["d/e".to_owned()], 25);
-    // The deletion outside the emptied folder is not suspicious.
-    check(&files(0..26), 25);
 }
 
 #[test]
@@ -61,6 +57,37 @@ fn ordinary_deletions_are_not_held() {
     check(&files(0..24), 0);
     check(&files(30..60), 0);
     check(&["d".to_owned()], 0);
+    check(&files(0..25), 0);
+    check(&["d/e".to_owned()], 0);
+}
+
+/// C8: emptying a folder is ordinary, unless it is large or may be an unmounted disk.
+#[test]
+fn an_emptied_folder_is_held_only_if_it_is_large_or_unmounts_go_unnoticed() {
+    for (count, detects_unmounts, held) in
+        [(40, true, 0), (200, true, 0), (201, true, 201), (20, false, 0), (21, false, 21)]
+    {
+        let mut model = Model::default();
+        model.mkdir_here("d");
+        (0..count).for_each(|at| model.write_here(&format!("d/{at}"), at));
+        (300..510).for_each(|at| model.write_here(&at.to_string(), at));
+        model.sync(&options());
+        (0..count).for_each(|at| model.remove_here(&format!("d/{at}")));
+        // The deletion outside the emptied folder is not suspicious.
+        model.remove_here("300");
+        let plan = model.plan(&Options { detects_unmounts, ..careful() });
+        assert_eq!(plan.held_files, held, "{count}");
+    }
+}
+
+#[test]
+fn a_series_of_more_than_twenty_deletions_waits_for_a_quiet_minute() {
+    for (files, quiet_ms, expected) in
+        [(20, 0, None), (21, 0, Some(60_000)), (21, 59_999, Some(1)), (21, 60_000, None)]
+    {
+        assert_eq!(crate::series_delay_ms(files, quiet_ms), expected);
+    }
+    assert_eq!(crate::series_delay_ms(21, -1), None, "the clock was set back");
 }
 
 #[test]

@@ -329,6 +329,7 @@ pub(crate) fn options() -> Options {
         mark: " (conflict)".to_owned(),
         other_folder: false,
         accept_deletions: true,
+        detects_unmounts: true,
         last_scan: None,
         held: BTreeSet::new(),
         refused: BTreeSet::new(),

@@ -6,6 +6,7 @@ impl SkipCause {
     /// The flags are those of `scaidrive sync`.
     pub fn remedy(self) -> &'static str {
         match self {
+            Self::DelayedDeletion => "wait a minute, or stop the sync and run it with --once",
             Self::HeldDeletion => {
                 "sync with --once --accept-deletions, or with --once --merge to restore"
             }

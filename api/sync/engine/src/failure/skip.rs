@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SkipCause {
+    /// Its local deletion is one of many, and is sent a minute after the last.
+    DelayedDeletion,
     /// Its local deletion waits for confirmation.
     HeldDeletion,
     /// Its move waits for an answer.
@@ -102,7 +104,7 @@ impl SkipCause {
 
     /// Whether the item waits for the user. The folder is not up to date then.
     pub fn needs_decision(self) -> bool {
-        self <= Self::Open || self == Self::Unchecked
+        (Self::HeldDeletion..=Self::Open).contains(&self) || self == Self::Unchecked
     }
 }
 

@@ -25,7 +25,7 @@ use crate::state::{Edit, State};
 /// Ids and paths come from the folder's [`Report`](super::Report).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
-    /// Deletes the held items on the server, unless more are held by then.
+    /// Deletes the held or delayed items on the server, unless there are more by then.
     ApplyDeletions { id: String },
     /// Downloads the held items again.
     RestoreDeletions { id: String },
@@ -67,6 +67,9 @@ pub fn perform(
     now: Timestamp,
 ) -> Result<(), Failure> {
     match action {
+        Action::ApplyDeletions { id } if pair.memory.delayed.digest() == *id => {
+            pair.memory.confirmed.append(&mut take_held(&mut pair.memory.delayed, id)?.ids);
+        }
         Action::ApplyDeletions { .. } if held.is_paused => {
             return Err(Cause::DiskMissing.into());
         }

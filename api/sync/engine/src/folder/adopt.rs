@@ -44,7 +44,8 @@ pub struct Comparison {
 /// FAT rounds times to two seconds.
 const TIME_SLACK_NS: u64 = 2_000_000_000;
 
-fn lookup(host: &Host, root: &Path, path: &str) -> Option<(PathBuf, Kind)> {
+/// Finds a base path on the disk, whose names may be decomposed.
+pub(crate) fn lookup(host: &Host, root: &Path, path: &str) -> Option<(PathBuf, Kind)> {
     let at = |file: PathBuf| host.lookup(&file).ok().flatten().map(|kind| (file, kind));
     at(root.join(path)).or_else(|| at(root.join(path.nfd().collect::<String>())))
 }

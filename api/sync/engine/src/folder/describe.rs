@@ -10,7 +10,7 @@ use crate::folder::report::{Conflict, Held, Report, Skipped, SyncState};
 use crate::folder::{ignore, selection};
 use crate::local::filter::Selection;
 use crate::local::scan::SkippedItem;
-use crate::reconcile::outcome::Outcome;
+use crate::reconcile::outcome::{HeldDeletions, Outcome};
 use crate::reconcile::pair::Pair;
 use crate::reconcile::waiting::{folder_state, item_path};
 use crate::state::State;
@@ -36,12 +36,8 @@ pub(super) fn filters(report: &mut Report, state: &State) {
 
 pub fn outcome(report: &mut Report, pair: &Pair, outcome: &Outcome) {
     let held = &outcome.held;
-    report.held = (!held.paths.is_empty()).then(|| Held {
-        id: held.digest(),
-        paths: held.paths.iter().take(Report::LISTED_MAX).cloned().collect(),
-        files: held.files,
-        disk_missing: held.is_paused,
-    });
+    report.held = (!held.paths.is_empty()).then(|| listed(held));
+    report.delayed = outcome.delayed.as_ref().map(|(delayed, _)| listed(delayed));
     // A round that waited for another folder may not have got to its questions.
     if !outcome.is_unfinished || !outcome.questions.is_empty() {
         report.questions = outcome.questions.iter().take(Report::LISTED_MAX).cloned().collect();
@@ -63,6 +59,15 @@ pub fn outcome(report: &mut Report, pair: &Pair, outcome: &Outcome) {
     } else {
         let is_syncing = outcome.has_work_left();
         state(report, if is_syncing { SyncState::Syncing } else { SyncState::UpToDate });
+    }
+}
+
+fn listed(held: &HeldDeletions) -> Held {
+    Held {
+        id: held.digest(),
+        paths: held.paths.iter().take(Report::LISTED_MAX).cloned().collect(),
+        files: held.files,
+        disk_missing: held.is_paused,
     }
 }
 

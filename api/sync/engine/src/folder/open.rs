@@ -280,8 +280,8 @@ impl SyncedFolder {
         let paths =
             |cause| items.iter().filter(|it| it.cause == cause).map(|it| it.path.clone()).collect();
         let waiting = all.iter().filter(|it| {
-            (it.cause.needs_decision() || it.cause == SkipCause::Busy)
-                && it.cause > SkipCause::HeldMove
+            (it.cause.needs_decision() && it.cause > SkipCause::HeldMove
+                || matches!(it.cause, SkipCause::Busy | SkipCause::DelayedDeletion))
                 && !outcome.refusals.contains_key(&it.path)
         });
         let waiting = waiting.map(|SkippedItem { path, reason, .. }| Refused {
@@ -297,7 +297,7 @@ impl SyncedFolder {
         self.status_file.write(&FolderStatus {
             last_sync_ms: Some(now.millis()),
             pending: (outcome.problems.len() + outcome.transferring)
-                .max(outcome.is_unfinished.into()),
+                .max(outcome.has_work_left().into()),
             held_deletions: paths(SkipCause::HeldDeletion),
             held_moves: paths(SkipCause::HeldMove),
             refused: refused.collect(),

@@ -222,8 +222,9 @@ impl Frontend for Publisher {
     fn acted(&mut self, folder: &SyncedFolder, action: &Action) {
         self.update(|report| {
             match action {
-                Action::ApplyDeletions { .. } | Action::RestoreDeletions { .. } => {
-                    report.held = None;
+                Action::ApplyDeletions { id } | Action::RestoreDeletions { id } => {
+                    report.held.take_if(|it| it.id == *id);
+                    report.delayed.take_if(|it| it.id == *id);
                 }
                 Action::AnswerMove { id, .. } => report.questions.retain(|it| it.id != *id),
                 Action::Resolve { copy, .. } => report.conflicts.retain(|it| it.copy != *copy),

@@ -33,6 +33,8 @@ pub struct Report {
     pub ignored: Vec<String>,
     pub conflicts: Vec<Conflict>,
     pub held: Option<Held>,
+    /// Deletions that are sent by themselves, a minute after the last of them.
+    pub delayed: Option<Held>,
     /// Both folders of a drag may list its question. One answer is enough.
     pub questions: Vec<MoveQuestion>,
     /// Ordered by cause. The limit applies to each cause.
@@ -83,7 +85,7 @@ pub struct Conflict {
     pub is_own: bool,
 }
 
-/// Local deletions that wait for confirmation.
+/// Local deletions that wait.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Held {
     /// Identifies exactly these items.

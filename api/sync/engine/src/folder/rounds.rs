@@ -261,6 +261,7 @@ impl Rounds<'_> {
             }
             self.frontend.finished(&session.folder, &engine, &outcome).map_err(StepError::Fatal)?;
             let (rest, longest) = (outcome.look_took * REST, self.longest_wait(session, &outcome));
+            let longest = outcome.delayed.as_ref().map_or(longest, |it| longest.min(it.1));
             session.remember(outcome);
             self.is_relocating = false;
             if signal.is_some() {
@@ -504,6 +505,7 @@ impl Session {
         if !outcome.is_unfinished && outcome.transferring == 0 {
             pair.memory.confirmed.clear();
         }
+        pair.memory.delayed = outcome.delayed.map(|it| it.0).unwrap_or_default();
         self.held = outcome.held;
     }
 }

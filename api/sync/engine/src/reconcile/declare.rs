@@ -50,7 +50,7 @@ pub(super) async fn send(
         let mut results = match executor.engine.client.declare_predecessors(&request).await {
             Ok(declared) => declared.results.into_iter(),
             Err(error) if is_unsupported(&error) => {
-                let all = batch.into_iter().chain(pending);
+                let all = batch.into_iter().chain(pending).filter(|it| !it.1.is_optional);
                 refused.extend(all.map(|(path, _)| refusal(path, UNSUPPORTED, Exit::Unavailable)));
                 break;
             }
@@ -64,6 +64,7 @@ pub(super) async fn send(
                     report_private(executor, &path);
                 }
                 Some(PredecessorStatus::Restricted) => {}
+                None | Some(PredecessorStatus::Open) if origin.is_optional => {}
                 Some(PredecessorStatus::Open) if origin.may_be_open && origin.ids.len() == 1 => {}
                 Some(PredecessorStatus::Open | PredecessorStatus::Unknown)
                     if !origin.ids.is_empty() =>

@@ -1,21 +1,23 @@
 //! The parts of the deletion guard that remember earlier rounds.
 //!
 //! A move to another disk deletes files over many rounds, of which none looks like an accident. So
-//! deletions that follow each other closely are counted together. A mount point may be removed
-//! with its disk, which looks like the deletion of a folder.
+//! deletions that follow each other closely are counted together, and wait while more follow. A
+//! mount point may be removed with its disk, which looks like the deletion of a folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use api_sync_core::{
-    Base, Inode, Options, Plan, Remote, Trees, is_mass_deletion, is_within, split,
+    Base, Inode, Options, Plan, Remote, Step, Trees, is_mass_deletion, is_within, series_delay_ms,
+    split,
 };
-use node_base::Sha256;
+use node_base::{Duration, Sha256};
 use serde::{Deserialize, Serialize};
 
 use crate::host::Host;
 use crate::reconcile::deletions;
 use crate::reconcile::folders::chain;
+use crate::reconcile::outcome::HeldDeletions;
 use crate::reconcile::pair::Pair;
 use crate::state::{State, StateError};
 use crate::transfer::engine::Engine;
@@ -25,9 +27,9 @@ const RECORD: &str = "deletions";
 /// The ledger's record of the folders that are the top of another disk.
 const MOUNTS_RECORD: &str = "mounts";
 /// A longer pause ends a series.
-const PAUSE_MS: i64 = 15 * 60_000;
+pub(super) const PAUSE_MS: i64 = 15 * 60_000;
 /// Whatever follows this many deletions in a series is held.
-const FILES_MAX: usize = 100_000;
+pub(super) const FILES_MAX: usize = 100_000;
 const ALREADY_SENT: &str = "some deletions reached the server before the rest was held. If they \
     were an accident too, restore those files from the trash in the web app";
 
@@ -120,6 +122,35 @@ pub(super) async fn plan(
         engine.warn(ALREADY_SENT.into());
     }
     Ok(plan)
+}
+
+/// Takes the deletions out of a plan that wait because their series is still growing. Returns them,
+/// and how much longer they wait.
+pub(super) fn delay(
+    state: &State,
+    trees: &Trees,
+    plan: &mut Plan,
+    now_ms: i64,
+) -> Result<Option<(HeldDeletions, Duration)>, StateError> {
+    if plan.lost_files.is_empty() {
+        return Ok(None);
+    }
+    let series: DeletionSeries = state.ledger().load(RECORD)?.unwrap_or_default();
+    let Some(left_ms) = series_delay_ms(series.files.len(), now_ms - series.latest_ms) else {
+        return Ok(None);
+    };
+    let lost = plan.lost_files.iter().filter_map(|path| Some((path, trees.base.get(path)?.id())));
+    let lost = Vec::from_iter(lost.filter(|(_, id)| series.files.contains_key(*id)));
+    let above = BTreeSet::from_iter(lost.iter().flat_map(|(path, _)| chain(path)));
+    let deletions = plan.steps.iter().filter(|it| matches!(it, Step::DeleteRemote { .. }));
+    let tops = deletions.map(Step::path).filter(|path| above.contains(path));
+    let tops: BTreeSet<String> = tops.map(str::to_owned).collect();
+    let files = lost.iter().filter(|(path, _)| is_within(&tops, path));
+    let ids: BTreeSet<String> = files.map(|(_, id)| (*id).to_owned()).collect();
+    plan.steps.retain(|step| !is_within(&tops, step.path()));
+    let (paths, files) = (Vec::from_iter(tops), ids.len());
+    let delayed = HeldDeletions { paths, files, ids, is_paused: false };
+    Ok((files > 0).then(|| (delayed, Duration::from_millis(left_ms.unsigned_abs()))))
 }
 
 /// Returns the held files whose content is in another file on the server, which stays. A folder

@@ -27,6 +27,8 @@ const DRAFTS_MAX: usize = 64;
 
 pub(super) struct History {
     pub(super) restrictions: Restrictions,
+    /// The ids of the items that this round has found in the server's trash.
+    pub(super) trashed: BTreeSet<String>,
     records: BTreeMap<String, DepartureRecord>,
     /// The keys of the departures that the latest pass saw.
     seen: BTreeSet<String>,
@@ -53,7 +55,8 @@ fn backed_up(trees: &Trees) -> impl Iterator<Item = &str> {
 impl History {
     pub(super) fn load(state: &State, now: i64) -> Result<Self, StateError> {
         let (restrictions, records) = (Restrictions::load(state)?, state.departures()?);
-        Ok(Self { restrictions, records, seen: BTreeSet::new(), edits: Vec::new(), now })
+        let (trashed, seen, edits) = Default::default();
+        Ok(Self { restrictions, trashed, records, seen, edits, now })
     }
 
     pub(super) fn take_edits(&mut self) -> Vec<Edit> {
@@ -81,6 +84,13 @@ impl History {
     pub(super) fn is_orphan(&self, id: &str) -> bool {
         let mut records = self.records.range(format!("{id} ")..format!("{id}!"));
         records.any(|(_, it)| it.departure.path.is_empty())
+    }
+
+    /// Returns the ids of the folders that an item was in when the server lost it.
+    pub(super) fn former_folders(&self, id: &str) -> impl Iterator<Item = &str> {
+        let records = self.records.range(format!("{id} ")..format!("{id}!"));
+        let lost = records.map(|(_, it)| &it.departure).filter(|it| it.cause == Cause::Unlinked);
+        lost.filter_map(|it| it.folders.last().map(String::as_str))
     }
 
     fn insert(&mut self, departure: Departure, drafts: Vec<Inode>, stage: Stage) {

@@ -24,6 +24,7 @@ pub mod pair;
 mod protection;
 pub(crate) mod questions;
 mod recover;
+mod relocation;
 mod restore;
 pub(crate) mod resumption;
 mod round;

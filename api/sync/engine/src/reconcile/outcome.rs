@@ -21,6 +21,8 @@ pub struct Outcome {
     /// Changes of permissions that the user should review.
     pub warnings: BTreeSet<Message>,
     pub held: HeldDeletions,
+    /// Deletions that are sent after this time, unless more follow. They raise no question.
+    pub delayed: Option<(HeldDeletions, Duration)>,
     /// They do not make a round unsettled, because a retry would not help.
     pub questions: Vec<MoveQuestion>,
     /// The paths from which items were moved back, because access would have changed.
@@ -104,7 +106,7 @@ impl HeldDeletions {
 
 impl Outcome {
     pub fn has_work_left(&self) -> bool {
-        self.is_unfinished || self.transferring > 0
+        self.is_unfinished || self.transferring > 0 || self.delayed.is_some()
     }
 
     /// Returns whether the server or the disk became unavailable before the round was through.

@@ -14,7 +14,7 @@ use crate::host::Host;
 use crate::local::editors::LastSeen;
 use crate::local::index::Index;
 use crate::local::watcher::Watcher;
-use crate::reconcile::outcome::Review;
+use crate::reconcile::outcome::{HeldDeletions, Review};
 use crate::remote::device::Device;
 use crate::remote::feed::SingleFile;
 
@@ -75,6 +75,8 @@ pub struct Memory {
     pub identity: Option<String>,
     /// The ids of held deletions that the user has confirmed.
     pub confirmed: BTreeSet<String>,
+    /// The deletions that the last round has delayed.
+    pub delayed: HeldDeletions,
     pub watcher: Option<Arc<Watcher>>,
     /// The local folders as of the last pass. After a failed scan there is none.
     pub index: Arc<Mutex<Option<Index>>>,

@@ -18,6 +18,8 @@ pub(super) struct Origin {
     pub(super) version_id: Option<String>,
     /// It only went out of sight, so the server may know that it is not restricted.
     pub(super) may_be_open: bool,
+    /// It is in the trash, and has no known restrictions. The write need not wait for the server.
+    pub(super) is_optional: bool,
 }
 
 /// Origins by the path on the server that they restrict.
@@ -33,6 +35,34 @@ pub(super) struct Protection {
 
 /// `root` is the id of the synced folder.
 pub(super) fn plan(
+    history: &mut History,
+    trees: &Trees,
+    steps: &[Step],
+    root: Option<&str>,
+) -> Protection {
+    let mut protection = of_restricted(history, trees, steps, root);
+    // The server knows the last restrictions of what is in its trash. It also merges a restored
+    // folder with the one that was declared to replace it.
+    for step in steps {
+        let (Step::Upload { path, replaces: None, .. } | Step::MakeRemoteFolder { path }) = step
+        else {
+            continue;
+        };
+        let id = trees.base.get(path).map(Base::id).filter(|id| history.trashed.contains(*id));
+        let Some(id) = id else { continue };
+        let origins = protection.writes.entry(path.clone()).or_default();
+        if origins.iter().all(|origin| origin.ids.first().is_none_or(|first| first != id)) {
+            origins.push(Origin {
+                ids: vec![id.to_owned()],
+                is_optional: true,
+                ..Origin::default()
+            });
+        }
+    }
+    protection
+}
+
+fn of_restricted(
     history: &mut History,
     trees: &Trees,
     steps: &[Step],
@@ -116,7 +146,7 @@ impl Cover<'_> {
                 Base::Folder { .. } => None,
             };
             let may_be_open = sources.iter().all(|id| restrictions.get(id) == Some(&Mark::Hidden));
-            origins.push(Origin { ids, version_id, may_be_open });
+            origins.push(Origin { ids, version_id, may_be_open, is_optional: false });
             taken.extend(sources);
             true
         });

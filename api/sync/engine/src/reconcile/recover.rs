@@ -16,8 +16,8 @@ use crate::local::durable::GroupSync;
 use crate::local::scan::part_name;
 use crate::local::search;
 use crate::reconcile::pair::Pair;
+use crate::reconcile::resumption;
 use crate::reconcile::running::lasting;
-use crate::reconcile::{restore, resumption};
 use crate::remote::confirmations::version_chunks;
 use crate::state::intents::{
     Intent, IntentBatch, LocalEffect, LocalPlace, PlannedUpload, RemoteEffect, UploadTarget,
@@ -32,14 +32,13 @@ const IN_TRANSIT_MS: i64 = 10 * 60_000;
 /// The coarsest clock of a file system, in milliseconds.
 const TICK_MAX_MS: i64 = 2_000;
 
-/// Call it after a pull. `is_running` accepts the keys of unfinished transfers. Returns whether
-/// this changed the server.
+/// Call it after a pull. `is_running` accepts the keys of unfinished transfers.
 pub(super) async fn settle(
     engine: &Engine,
     pair: &Pair,
     state: &Arc<State>,
     is_running: impl Fn(u64) -> bool,
-) -> Result<bool, Failure> {
+) -> Result<(), Failure> {
     // A cancelled transfer may have left its intents in the queue.
     state.flush(&engine.world).await?;
     let mut batches: Vec<(u64, IntentBatch)> = state.intents()?.into_iter().collect();
@@ -53,7 +52,6 @@ pub(super) async fn settle(
     let (paths, folders, group) = (None, None, GroupSync::new(usize::MAX));
     let mut recovery =
         Recovery { engine, pair, state, wanted, parts, part_inodes, moved, paths, folders, group };
-    let mut has_changed_server = false;
     for (key, IntentBatch { at, intents }) in batches {
         let is_recent = (engine.world.wall().millis() - at).abs() < IN_TRANSIT_MS;
         let (count, mut open) = (intents.len(), Vec::new());
@@ -63,16 +61,10 @@ pub(super) async fn settle(
         for intent in intents {
             match &intent {
                 _ if is_forgotten(&intent) => {}
-                Intent::CompletePart { .. } => {}
+                Intent::CompletePart { .. } | Intent::Restore(_) => {}
                 Intent::Remote(_) => open.extend(is_recent.then_some(intent)),
                 Intent::Confirmed { effect, id, node } => recovery.remote(effect, id, node)?,
                 Intent::Local { place, effect } => recovery.local(place, effect, at).await?,
-                Intent::Restore(folder) if state.view()?.nodes.get(&folder.id)?.is_none() => {
-                    open.extend(is_recent.then_some(intent));
-                }
-                Intent::Restore(folder) => {
-                    has_changed_server |= restore::complete(&engine.client, folder).await?;
-                }
                 Intent::Exclusion { path } if path.is_empty() => {
                     let missing = resumption::missing(state, &pair.root, pair.policy)?;
                     missing
@@ -98,7 +90,7 @@ pub(super) async fn settle(
             }
         }
     }
-    Ok(has_changed_server)
+    Ok(())
 }
 
 fn item_id(intent: &Intent) -> Option<String> {

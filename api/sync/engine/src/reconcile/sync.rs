@@ -491,11 +491,11 @@ impl<'a> Run<'a> {
         }
         if self.hold_open_moves(&round, moves)
             || self.transfers.make_way(&moves.steps).await?
-            || self.restore_destinations(&round.trees, moves).await?
             || Box::pin(self.restore_carried(&round, options, &moves.steps)).await?
         {
             return Ok(Progress::Restart);
         }
+        self.trace_destinations(&round.trees, moves).await?;
         self.note_moves(&round.trees, &moves.steps)?;
         kept::follow_moves(self.state, &round, &moves.steps)?;
         self.protect(&mut round, &moves.steps)?;
@@ -582,6 +582,7 @@ impl<'a> Run<'a> {
             mark: format!("{}{} {now})", index::CONFLICT_MARK, pair.device.name),
             other_folder,
             accept_deletions: pair.accept_deletions,
+            detects_unmounts: true,
             last_scan: self.since.map(|since| since.saturating_mul(1_000_000)),
             held: self.state.held()?,
             refused: self.move_failures.refused.clone(),

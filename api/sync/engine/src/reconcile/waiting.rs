@@ -40,6 +40,7 @@ impl Outcome {
             move |path: &String| SkippedItem { path: path.clone(), reason: reason.into(), cause }
         };
         let deletions = held(SkipCause::HeldDeletion, "its deletion waits for your confirmation");
+        let delayed = held(SkipCause::DelayedDeletion, "its deletion waits in case more follow");
         let moves = held(SkipCause::HeldMove, "its move changes who has access, and waits for you");
         let failed = self.problems.iter().filter_map(|problem| {
             let path = item_path(root, problem)?;
@@ -63,6 +64,7 @@ impl Outcome {
         let mut seen = BTreeSet::new();
         all.retain(|it| seen.insert(it.path.clone()));
         all.extend(self.held.paths.iter().map(deletions));
+        all.extend(self.delayed.iter().flat_map(|it| &it.0.paths).map(delayed));
         all.extend(self.questions.iter().flat_map(|it| &it.paths).map(moves));
         all.sort_by_key(|it| it.cause);
         all

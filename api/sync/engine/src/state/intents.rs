@@ -132,7 +132,7 @@ pub enum LocalEffect {
     ExecutableBit(bool),
 }
 
-/// A folder that leaves the server's trash for the sake of some items in it.
+/// A folder that a release up to 1.0.0 took out of the server's trash. It is read and dropped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FolderRestore {
     pub id: String,

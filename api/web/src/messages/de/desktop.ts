@@ -97,6 +97,10 @@ export const desktopText = {
       'mehr übertragen.',
     progressOf: (name: string) => `Fortschritt von ${name}`,
     filesLeft: (count: number) => `noch ${plural(count, 'Datei', 'Dateien')}`,
+    delayed: (count: number) =>
+      `${plural(count, 'Datei wird', 'Dateien werden')} in einer Minute auf dem Server ` +
+      'gelöscht, sofern keine weiteren folgen:',
+    deleteNow: 'Jetzt löschen',
     speed: (size: string) => `${size}/s`,
     timeLeft: (time: string) => `noch etwa ${time}`,
   },

@@ -87,6 +87,9 @@ export const desktopText = {
       'The files stay on this computer and on the server, but changes no longer go from one to the other.',
     progressOf: (name: string) => `Progress of ${name}`,
     filesLeft: (count: number) => `${plural(count, 'file')} to go`,
+    delayed: (count: number) =>
+      `${plural(count, 'file')} will be deleted on the server in a minute, unless more follow:`,
+    deleteNow: 'Delete now',
     speed: (size: string) => `${size}/s`,
     timeLeft: (time: string) => `about ${time} left`,
   },

@@ -95,6 +95,10 @@ export const desktopText = {
       'pasarán de uno a otro.',
     progressOf: (name: string) => `Progreso de ${name}`,
     filesLeft: (count: number) => plural(count, 'archivo pendiente', 'archivos pendientes'),
+    delayed: (count: number) =>
+      `${plural(count, 'archivo se eliminará', 'archivos se eliminarán')} del servidor en un ` +
+      'minuto, si no siguen más:',
+    deleteNow: 'Eliminar ahora',
     speed: (size: string) => `${size}/s`,
     timeLeft: (time: string) => `aprox. ${time} más`,
   },

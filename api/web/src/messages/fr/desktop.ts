@@ -101,6 +101,10 @@ export const desktopText = {
       'passent plus de l’un à l’autre.',
     progressOf: (name: string) => `Progression de ${name}`,
     filesLeft: (count: number) => plural(count, 'fichier restant', 'fichiers restants'),
+    delayed: (count: number) =>
+      `${plural(count, 'fichier sera supprimé', 'fichiers seront supprimés')} du serveur dans ` +
+      'une minute, si aucun autre ne suit\u00a0:',
+    deleteNow: 'Supprimer maintenant',
     speed: (size: string) => `${size}/s`,
     timeLeft: (time: string) => `encore ${time} environ`,
   },

@@ -90,6 +90,10 @@ export const desktopText = {
       'meer uitgewisseld.',
     progressOf: (name: string) => `Voortgang van ${name}`,
     filesLeft: (count: number) => `nog ${plural(count, 'bestand', 'bestanden')}`,
+    delayed: (count: number) =>
+      `${plural(count, 'bestand wordt', 'bestanden worden')} over een minuut van de server ` +
+      'verwijderd, als er geen meer volgen:',
+    deleteNow: 'Nu verwijderen',
     speed: (size: string) => `${size}/s`,
     timeLeft: (time: string) => `nog ongeveer ${time}`,
   },

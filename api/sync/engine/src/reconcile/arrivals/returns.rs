@@ -33,9 +33,21 @@ pub(in crate::reconcile) async fn restore(
     state: &State,
     traces: &[Trace],
 ) -> Result<bool, Failure> {
+    let chains = Vec::from_iter(traces.iter().map(|trace| Vec::from_iter(trace.ids())));
+    restore_nearest(engine, pair, state, chains).await
+}
+
+/// Restores the first id of each chain that is in the trash, if this user deleted it. Returns
+/// whether there were any.
+pub(in crate::reconcile) async fn restore_nearest(
+    engine: &Engine,
+    pair: &Pair,
+    state: &State,
+    chains: Vec<Vec<&str>>,
+) -> Result<bool, Failure> {
     let trash = own_deletions(&engine.client, &pair.device.share_id).await?;
-    let nearest = |trace: &Trace| trace.ids().find_map(|id| trash.get_key_value(id));
-    let own = traces.iter().filter_map(nearest).filter_map(|(id, kind)| Some((id, (*kind)?)));
+    let nearest = |ids: &Vec<&str>| ids.iter().find_map(|id| trash.get_key_value(*id));
+    let own = chains.iter().filter_map(nearest).filter_map(|(id, kind)| Some((id, (*kind)?)));
     let (own, mut open) = (BTreeMap::from_iter(own), restored(state)?);
     if own.is_empty() {
         return Ok(false);

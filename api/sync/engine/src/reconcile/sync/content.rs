@@ -12,7 +12,7 @@ use crate::reconcile::execute::can_queue;
 use crate::reconcile::folders::chain;
 use crate::reconcile::omit::drop_deletions;
 use crate::reconcile::round::Round;
-use crate::reconcile::{ignore_file, kept, transfers};
+use crate::reconcile::{guard, ignore_file, kept, relocation, transfers};
 use crate::state::Edit;
 
 impl Run<'_> {
@@ -68,6 +68,9 @@ impl Run<'_> {
             // Nothing else may be planned before it has arrived.
             self.transfers.limit_waiting(Duration::from_secs(86_400));
         }
+        if pair.memory.watcher.is_some() && !options.other_folder {
+            relocation::record(state, &round.trees, &plan.steps, engine.world.wall().millis())?;
+        }
         self.has_new_patterns |= plan.steps.iter().any(|it| split(it.path()).1 == IGNORE_FILE);
         transfers::announce(engine, &plan.steps);
         if overlaps && !changes_filters {
@@ -104,6 +107,10 @@ impl Run<'_> {
             self.failures.recall_background(self.transfers, &plan.steps, outcome);
         }
         self.failures.leave_out(memory, &mut plan.steps, outcome);
+        if round.is_first && memory.watcher.is_some() {
+            let now_ms = self.engine.world.wall().millis();
+            outcome.delayed = guard::delay(self.state, &round.trees, plan, now_ms)?;
+        }
         // What vanished during an earlier pass may be only the start of a large deletion.
         let is_early = self.content_passes > 1 || (self.move_passes > 0 && !round.scan.is_stable);
         let mut edits = Vec::new();

@@ -10,7 +10,7 @@ use node_base::Duration;
 use super::Run;
 use crate::failure::{Cause, Failure};
 use crate::reconcile::arrivals::{returns, siblings};
-use crate::reconcile::recover;
+use crate::reconcile::{recover, relocation};
 use crate::remote::device::Device;
 use crate::remote::feed::Pulled;
 use crate::state::Edit;
@@ -39,14 +39,12 @@ impl Run<'_> {
         self.transfers.collect().await?;
         self.pull().await?;
         let running = self.transfers.intent_keys();
-        if Box::pin(recover::settle(engine, pair, state, |key| running.contains(&key))).await? {
-            return Ok(true);
-        }
+        Box::pin(recover::settle(engine, pair, state, |key| running.contains(&key))).await?;
         if !self.is_joint {
             siblings::publish(engine, pair, state, &self.history).await?;
         }
         Box::pin(returns::reinstate(engine, pair, state)).await?;
-        Ok(false)
+        Ok(!self.is_joint && Box::pin(relocation::restore(engine, pair, state)).await?)
     }
 
     /// Brings the server's tree up to date. If the server was restored, the base is void.

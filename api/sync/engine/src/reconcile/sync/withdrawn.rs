@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use api_client::CallError;
 use api_sync_core::{
-    Arrangement, CarriedChange, Options, Remote, Step, StepSubject, Trees, carried_changes,
-    is_within, rebased, split,
+    Arrangement, Base, CarriedChange, Options, Remote, Step, Trees, carried_changes, is_within,
+    rebased, split,
 };
 use api_types::v1::error::ErrorCode;
 
@@ -49,41 +49,42 @@ impl Run<'_> {
         Ok(!paths.is_empty())
     }
 
-    /// Restores the deleted folders that items are moved into. Returns whether the moves are
-    /// outdated.
-    pub(super) async fn restore_destinations(
+    /// Looks up the deleted folders that items are moved into, so that the new ones replace them.
+    pub(super) async fn trace_destinations(
         &mut self,
         trees: &Trees,
         moves: &Arrangement,
-    ) -> Result<bool, Failure> {
-        let is_in_place = |(step, subject): &(&Step, &StepSubject)| {
-            matches!(step, Step::MakeRemoteFolder { .. })
-                && trees.base.get(step.path()).is_some_and(|it| it.inode() == subject.item.inode)
-                && !self.is_in_orphan(trees, step.path())
-        };
-        let steps = moves.steps.iter().zip(&moves.subjects).filter(is_in_place);
-        let steps = Vec::from_iter(steps.map(|it| it.0.clone()));
-        restore::needed_folders(self.engine, self.state, trees, &steps, &mut self.restores).await
+    ) -> Result<(), CallError> {
+        for (step, subject) in moves.steps.iter().zip(&moves.subjects) {
+            let Step::MakeRemoteFolder { path } = step else { continue };
+            let base = trees.base.get(path).filter(|it| it.inode() == subject.item.inode);
+            if let Some(id) = base.map(Base::id).filter(|id| !id.is_empty()) {
+                self.look_up_former(id, true).await?;
+            }
+        }
+        Ok(())
     }
 
-    /// Restores the deleted items that changes in moved folders need. Returns whether the moves
-    /// are outdated.
+    /// Restores the deleted files that have edits in moved folders. Returns whether the moves are
+    /// outdated.
     pub(super) async fn restore_carried(
         &mut self,
         round: &Round,
         options: &Options,
         moves: &[Step],
     ) -> Result<bool, Failure> {
-        let (trees, mut paths) = (&round.trees, BTreeSet::new());
-        for CarriedChange { local, deleted } in carried_changes(trees, options, moves) {
-            let disk = self.pair.root.join(round.scan.on_disk(local));
-            if !self.is_in_orphan(trees, deleted[0])
-                && differs_from_base(self.engine, self.state, deleted[0], disk).await?
+        let (trees, mut has_restored) = (&round.trees, false);
+        for CarriedChange { local, base } in carried_changes(trees, options, moves) {
+            let (disk, id) =
+                (self.pair.root.join(round.scan.on_disk(local)), trees.base[base].id());
+            if !self.is_in_orphan(trees, base)
+                && differs_from_base(self.engine, self.state, base, disk).await?
+                && self.restores.insert(id.to_owned())
             {
-                paths.extend(deleted);
+                has_restored |= restore::file(&self.engine.client, id).await?;
             }
         }
-        restore::items(self.engine, self.state, trees, &paths, &mut self.restores).await
+        Ok(has_restored)
     }
 
     /// An orphan would return to its old folder, and take the user's changes there.
@@ -92,44 +93,68 @@ impl Run<'_> {
         ids.any(|id| !id.is_empty() && self.history.is_orphan(id))
     }
 
-    /// Restores what the steps would create again. Returns whether they are outdated.
+    /// Restores the edited files that the steps would create again, and looks up the other items
+    /// that they replace. Returns whether the steps are outdated.
     pub(super) async fn restore(&mut self, trees: &Trees, steps: &[Step]) -> Result<bool, Failure> {
-        let is_creation = |step: &&Step| {
-            matches!(step, Step::Upload { replaces: None, .. } | Step::MakeRemoteFolder { .. })
-        };
-        let id = |path: &str| trees.base.get(path).map(|it| it.id()).filter(|id| !id.is_empty());
-        let paths = steps.iter().filter(is_creation).map(Step::path);
-        let former = Vec::from_iter(paths.filter_map(|path| Some((path, id(path)?))));
-        let (orphans, former): (Vec<_>, _) =
-            former.into_iter().partition(|it| self.is_in_orphan(trees, it.0));
-        self.restores.extend(orphans.into_iter().map(|it| it.1.to_owned()));
-        let (engine, tried) = (self.engine, &mut self.restores);
-        if restore::needed_folders(engine, self.state, trees, steps, tried).await?
-            || restore::edited_files(&engine.client, trees, steps, tried).await?
-        {
+        let (mut former, mut has_restored) = (Vec::new(), false);
+        for step in steps {
+            let is_upload = matches!(step, Step::Upload { replaces: None, .. });
+            let path = step.path();
+            let base = trees.base.get(path).filter(|it| !it.id().is_empty());
+            let is_creation = is_upload || matches!(step, Step::MakeRemoteFolder { .. });
+            let Some(base) = base.filter(|_| is_creation) else { continue };
+            former.push((path, base));
+            if is_upload
+                && !base.is_folder()
+                && self.can_return(trees, path)?
+                && self.restores.insert(base.id().to_owned())
+            {
+                has_restored |= restore::file(&self.engine.client, base.id()).await?;
+            }
+        }
+        if has_restored {
             return Ok(true);
         }
-        self.hide_unreadable(&former).await?;
+        // An item that was moved out of this user's sight looks like a purged one. So what takes
+        // the place of either is private.
+        let mut hidden = BTreeSet::new();
+        for (path, base) in former {
+            if !is_within(&hidden, path)
+                && !self.history.restrictions.contains(base.id())
+                && !self.look_up_former(base.id(), base.is_folder()).await?
+                && !self.history.restrictions.is_unlisted()
+            {
+                self.history.restrictions.hide(base.id());
+                hidden.insert(path.to_owned());
+            }
+        }
         Ok(false)
     }
 
-    /// An item that was moved out of this user's sight looks like a purged one. So what takes the
-    /// place of either is private. `items` has paths and ids, parents first.
-    async fn hide_unreadable(&mut self, items: &[(&str, &str)]) -> Result<(), CallError> {
-        let (marks, mut hidden) = (&mut self.history.restrictions, BTreeSet::new());
-        for (path, id) in items {
-            if marks.is_unlisted() || marks.contains(id) || is_within(&hidden, path) {
-                continue;
-            }
-            match self.engine.client.item(id).await {
-                Err(error) if is_outage(&error) => return Err(error),
-                Err(error) if error.code() != Some(ErrorCode::Trashed) => {
-                    marks.hide(id);
-                    hidden.insert((*path).to_owned());
-                }
-                _ => {}
-            }
+    /// Returns whether a restore would put the deleted file at `path` back there. Without its
+    /// folder, it would go to the share's root.
+    fn can_return(&self, trees: &Trees, path: &str) -> Result<bool, Failure> {
+        let (folder, is_on_server) = (split(path).0, super::is_on_server(self.pair, self.state)?);
+        Ok((folder.is_empty() || trees.remote.contains_key(folder))
+            && self.history.former_folders(trees.base[path].id()).all(is_on_server)
+            && !self.is_in_orphan(trees, path))
+    }
+
+    /// Returns whether the server still shows an item, and notes if that is in the trash.
+    async fn look_up_former(&mut self, id: &str, is_folder: bool) -> Result<bool, CallError> {
+        if self.history.trashed.contains(id) {
+            return Ok(true);
         }
-        Ok(())
+        match self.engine.client.item(id).await {
+            Ok(_) => return Ok(true),
+            Err(error) if is_outage(&error) => return Err(error),
+            Err(error) if error.code() != Some(ErrorCode::Trashed) => return Ok(false),
+            Err(_) => self.history.trashed.insert(id.to_owned()),
+        };
+        if self.history.restrictions.is_unlisted() {
+            let item = [(id.to_owned(), is_folder)].into();
+            self.history.restrictions.look_up(&self.engine.client, item).await?;
+        }
+        Ok(true)
     }
 }

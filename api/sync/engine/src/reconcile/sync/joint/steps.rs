@@ -402,12 +402,7 @@ impl JointTree<'_> {
                 continue;
             }
             run.observe(&round, &options).await?;
-            run.restores = std::mem::take(&mut decisions.restored);
-            let has_restored = run.restore_destinations(&round.trees, &moves).await?;
-            decisions.restored = std::mem::take(&mut run.restores);
-            if has_restored {
-                continue;
-            }
+            run.trace_destinations(&round.trees, &moves).await?;
             kept::follow_moves(run.state, &round, &moves.steps)?;
             run.protect(&mut round, &moves.steps)?;
             run.state.write(&detach_recreated(&round.trees, &moves))?;

@@ -196,19 +196,16 @@ impl<'a> JointTree<'a> {
     ) -> Result<bool, Failure> {
         let moves = crossings.iter().filter_map(|it| Some(&it.step.as_ref()?.0));
         let changes = carried_changes(&self.trees, &self.members[0].options, moves);
-        let (mut by_member, mut has_restored) = (BTreeMap::<_, BTreeSet<_>>::new(), false);
-        for CarriedChange { local, deleted } in changes {
-            let (at, base) = locate(deleted[0]);
+        let mut has_restored = false;
+        for CarriedChange { local, base } in changes {
+            let ((at, path), id) = (locate(base), self.trees.base[base].id());
             let Run { engine, state, .. } = self.members[at].run;
-            if !self.members[at].run.is_in_orphan(&self.trees, deleted[0])
-                && answers::differs_from_base(engine, state, base, self.disk(local)).await?
+            if !self.members[at].run.is_in_orphan(&self.trees, base)
+                && answers::differs_from_base(engine, state, path, self.disk(local)).await?
+                && tried.insert(id.to_owned())
             {
-                by_member.entry(at).or_default().extend(deleted);
+                has_restored |= restore::file(&engine.client, id).await?;
             }
-        }
-        for (at, paths) in by_member {
-            let Run { engine, state, .. } = self.members[at].run;
-            has_restored |= restore::items(engine, state, &self.trees, &paths, tried).await?;
         }
         Ok(has_restored)
     }
