@@ -151,6 +151,23 @@ test('the page gives the facts and the controls for each decision', async ({
     await expect(removed).toContainText('Undone');
   });
 
+  await test.step('the local trash is emptied', async () => {
+    await goTo(page, 'Settings');
+    const trash = page.getByRole('region', { name: 'Local trash' });
+    await expect(trash).toContainText(/has 1 file \(5\sB\)/);
+    await button(trash, 'Empty the local trash').click();
+    await button(dialog, 'Empty the local trash').click();
+    await expect(trash).toContainText('The local trash is empty.');
+  });
+
+  await test.step('a proposed name is accepted', async () => {
+    await writeTree(desktop.path('Team'), { 'Meeting 10:30.txt': 'minutes' });
+    await goTo(page, 'Needs attention');
+    await page.getByText('It would sync as “Meeting 10-30.txt”.').waitFor();
+    await button(page, 'Use this name').click();
+    await desktop.expectFile('Team/Meeting 10-30.txt').toBe('minutes');
+  });
+
   await test.step('a pause that ends by itself', async () => {
     await goTo(page, 'Folders');
     await button(page, 'Pause for a limited time').click();

@@ -141,6 +141,23 @@ fn a_restored_file_arrives_on_a_small_disk_and_the_app_empties_the_trash() {
 }
 
 #[test]
+fn the_trash_gives_way_to_the_state_on_a_disk_that_another_program_has_filled() {
+    with_mounts(|setup| {
+        mount(setup, ".local");
+        synced(setup, ".local/team", "Team");
+        shell(setup, "head -c 3000000 /dev/urandom > .local/team/scan");
+        sync(setup, ".local/team", "Team");
+        setup.client.run(&["rm", "Team:/scan"]);
+        sync(setup, ".local/team", "Team");
+        fill(setup, ".local");
+        change_on_server(setup, "Team");
+        setup.client.try_run(&["sync", ".local/team", "Team", "--once"]);
+        sync(setup, ".local/team", "Team");
+        assert_continued(setup, ".local/team", "Team");
+    });
+}
+
+#[test]
 fn the_app_resumes_when_the_disk_of_the_state_has_space_again() {
     with_mounts(|setup| {
         let (share, states) = (filled_share(setup), ".local/state/scaidrive/sync");

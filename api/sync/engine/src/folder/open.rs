@@ -18,6 +18,7 @@ use crate::folder::target::{self, Target};
 use crate::folder::{check, claim, kept_filters, stopped, wipe};
 use crate::host::Host;
 use crate::local::scan::SkippedItem;
+use crate::local::trash::space;
 use crate::reconcile::arrivals::siblings;
 use crate::reconcile::outcome::Outcome;
 use crate::reconcile::pair::{Memory, MovePolicy, Pair, SLICE_ENTRIES};
@@ -89,6 +90,7 @@ impl SyncedFolder {
             let mut record = claim::by_path(&mut registry, &root, remote, now)?;
             push_latest(&mut record.paths, root.into());
             Self::new(&mut registry, record, target, &containers, cache_bytes, now)
+                .inspect_err(|failure| space::trim_after(&host, failure))
         };
         world.blocking(open).await
     }
@@ -112,6 +114,7 @@ impl SyncedFolder {
             // It may have been moved or forgotten during the request.
             let record = claim::by_id(&mut registry, &record.id, now)?;
             Self::new(&mut registry, record, target, &Containers::new(), cache_bytes, now)
+                .inspect_err(|failure| space::trim_after(&host, failure))
         };
         world.blocking(open).await
     }

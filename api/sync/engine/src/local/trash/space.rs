@@ -118,6 +118,13 @@ pub(crate) fn trim(host: &Host, inner: &[PathBuf], is_full: bool) {
     }
 }
 
+/// Frees space if a folder could not be opened for lack of it, so that the next attempt succeeds.
+pub(crate) fn trim_after(host: &Host, failure: &Failure) {
+    if failure.is_disk_full() {
+        trim(host, &[], true);
+    }
+}
+
 /// Makes room for `needed` bytes in `folder`. Returns whether another attempt may succeed.
 /// `is_over_quota` frees them although the disk reports enough space.
 pub(crate) fn make_room(host: &Host, folder: &Path, needed: u64, is_over_quota: bool) -> bool {
