@@ -5,6 +5,7 @@ use api_types::v1::conflicts::{Conflict, ConflictList, ResolveQuery, Strategy};
 use api_types::v1::predecessors::{DeclarePredecessors, DeclaredPredecessors};
 use api_types::v1::reason::ItemResults;
 use api_types::v1::restrictions::{RestrictedItemList, RestrictionsQuery};
+use api_types::v1::share_history::{ShareHistoryLine, ShareHistoryQuery};
 use api_types::v1::sync::{
     AcknowledgeCursor, Applied, Apply, ApplyResult, ChangeType, Changes, ChangesQuery, Device,
     MinimalSnapshotLine, RegisterDevice, SnapshotEnd, SnapshotItem, SnapshotLine, SnapshotQuery,
@@ -20,8 +21,9 @@ use crate::call::Call;
 use crate::error::CallError;
 
 const SNAPSHOT: &str = "GET /sync/snapshot";
-/// The longest line of a snapshot, in bytes.
-const LINE_MAX: usize = 1 << 20;
+const HISTORY: &str = "GET /sync/history";
+/// The longest line of a snapshot or a history, in bytes. It fits a file with 10,000 versions.
+const LINE_MAX: usize = 2 << 20;
 
 impl Client {
     /// # Errors
@@ -94,6 +96,27 @@ impl Client {
         Ok(SnapshotLines::new(body, |line| {
             parse(line, SnapshotItem::File, MinimalSnapshotLine::Item, MinimalSnapshotLine::End)
         }))
+    }
+
+    /// Streams the versions and former places of a share's items, including those in the trash.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn share_history(
+        &self,
+        share_id: &str,
+    ) -> Result<SnapshotLines<ShareHistoryLine>, CallError> {
+        let mut query = ShareHistoryQuery::default();
+        share_id.clone_into(&mut query.share_id);
+        let call = Call::get(&["sync", "history"]).query(&query).accepting_zstd();
+        let body = BodyReader::new(self, self.send(call).await?, u64::MAX);
+        let lines = SnapshotLines::new(body, |line| {
+            let line: ShareHistoryLine = serde_json::from_slice(line)
+                .map_err(|source| CallError::Unreadable { call: HISTORY.to_owned(), source })?;
+            let is_last = line.end == Some(true);
+            Ok((line, is_last))
+        });
+        Ok(SnapshotLines { call: HISTORY, ..lines })
     }
 
     /// # Errors
@@ -184,6 +207,7 @@ type LineParser<L> = fn(&[u8]) -> Result<(L, bool), CallError>;
 
 /// A snapshot that is parsed line by line as it arrives.
 pub struct SnapshotLines<L = SnapshotLine> {
+    call: &'static str,
     body: BodyReader,
     parse: LineParser<L>,
     pending: Vec<u8>,
@@ -194,7 +218,7 @@ pub struct SnapshotLines<L = SnapshotLine> {
 
 impl<L> SnapshotLines<L> {
     fn new(body: BodyReader, parse: LineParser<L>) -> Self {
-        Self { body, parse, pending: Vec::new(), read: 0, ended: false }
+        Self { call: SNAPSHOT, body, parse, pending: Vec::new(), read: 0, ended: false }
     }
 
     /// Returns the next line, or `None` after the final one, which has the cursor.
@@ -229,7 +253,7 @@ impl<L> SnapshotLines<L> {
     /// Parses the bytes after the last line feed.
     fn last(&mut self) -> Result<Option<L>, CallError> {
         let Ok((line, true)) = (self.parse)(&self.pending.split_off(self.read)) else {
-            return Err(CallError::Truncated { call: SNAPSHOT.to_owned() });
+            return Err(CallError::Truncated { call: self.call.to_owned() });
         };
         self.ended = true;
         Ok(Some(line))

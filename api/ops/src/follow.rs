@@ -11,7 +11,7 @@ use raft::Consistency;
 use raft_meta::access::Viewer;
 use raft_meta::command::maintenance::RecordRollback;
 use raft_meta::outcome::{Expired, ItemView};
-use raft_meta::query::feed::{self, ChangesPage, Since, Stream};
+use raft_meta::query::feed::{self, ChangesPage, PastEntry, ShareHistory, Since, Stream};
 use raft_meta::query::snapshot::Snapshot;
 use raft_meta::query::topic::{self, Topic};
 use raft_meta::query::{Denied, restore, sync};
@@ -23,6 +23,8 @@ use crate::error::OpError;
 
 /// Items that one read of a snapshot examines.
 const SNAPSHOT_PAGE: usize = 500;
+/// Rows that one read of a share's history examines.
+const HISTORY_PAGE: usize = 2_000;
 
 /// Callers that are woken by the same topic repeat their queries this far apart, so that a busy
 /// share with many followers takes a bounded part of the node.
@@ -250,6 +252,40 @@ impl FeedOps<'_> {
             .query(call, move |tables, viewer| Snapshot::begin(tables, viewer, share, folder))
             .await?;
         Ok(SnapshotReader { ops: self.ops.clone(), call: call.clone(), walk })
+    }
+
+    /// Starts listing what a share has or had, as far as the actor can read it.
+    ///
+    /// # Errors
+    /// The actor can read nothing in the share.
+    pub async fn history(self, call: &Call, share: ShareId) -> Result<HistoryReader, OpError> {
+        let begin =
+            self.ops.query(call, move |tables, viewer| ShareHistory::begin(tables, viewer, share));
+        Ok(HistoryReader { ops: self.ops.clone(), call: call.clone(), walk: begin.await? })
+    }
+}
+
+/// A share's history that is being read page by page.
+pub struct HistoryReader {
+    ops: Ops,
+    call: Call,
+    walk: ShareHistory,
+}
+
+impl HistoryReader {
+    /// Returns the next entries, which may be none, and whether more can follow.
+    ///
+    /// # Errors
+    /// Why the query failed.
+    pub async fn next(&mut self) -> Result<(Vec<PastEntry>, bool), OpError> {
+        let mut walk = self.walk.clone();
+        let read = self.ops.query(&self.call, move |tables, viewer| {
+            let page = walk.page(tables, viewer, HISTORY_PAGE)?;
+            Ok((walk, page))
+        });
+        let (walk, page) = read.await?;
+        self.walk = walk;
+        Ok(page)
     }
 }
 

@@ -77,7 +77,7 @@ pub use clock::ClockOps;
 pub use cluster::{ClusterOps, ClusterStatus, ClusterSummary, NodeStatus};
 pub use derived::{Derived, NewPart, ResultState};
 pub use error::{OpError, Shortfall, Withheld};
-pub use follow::{FeedOps, From as FollowFrom, SnapshotReader, WaitStats};
+pub use follow::{FeedOps, From as FollowFrom, HistoryReader, SnapshotReader, WaitStats};
 pub use gate::{FileVersion, OpenContent, VersionSelector};
 pub use idempotency::StoredResponse;
 pub use lease::Lease;

@@ -18,6 +18,7 @@ mod realtime;
 mod restrictions;
 pub mod search;
 mod search_options;
+mod share_history;
 mod sync;
 mod text;
 mod thumbnails;

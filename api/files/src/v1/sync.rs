@@ -48,6 +48,7 @@ pub(crate) fn routes() -> Routes<FileState> {
         .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(super::restrictions::list)))
         .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(changes)))
         .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(snapshot)))
+        .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(super::share_history::list)))
         .routes(routes!(acknowledge))
         .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(super::apply::apply)))
         .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(download)))
@@ -315,7 +316,7 @@ fn item_lines(tenant: TenantId, is_minimal: bool, views: &[ItemView]) -> Bytes {
     lines.into()
 }
 
-fn write_line(lines: &mut Vec<u8>, line: &impl serde::Serialize) {
+pub(super) fn write_line(lines: &mut Vec<u8>, line: &impl serde::Serialize) {
     serde_json::to_writer(&mut *lines, line).expect("lines are plain data");
     lines.push(b'\n');
 }

@@ -65,6 +65,7 @@ pub mod search;
 pub mod second_factor;
 pub mod service;
 pub mod session;
+pub mod share_history;
 pub mod shared_items;
 pub mod shares;
 pub mod sharing;

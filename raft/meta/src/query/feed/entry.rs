@@ -661,7 +661,7 @@ fn hide_unreadable_location(
 
 /// Whether the viewer may know the name that an item had in a folder. A move can bring an item out
 /// of a folder in which the viewer could not read it.
-fn was_readable_in(
+pub(super) fn was_readable_in(
     reader: &mut ReaderAccess<'_>,
     row: Row<'_>,
     parent: Parent,

@@ -7,6 +7,7 @@
 mod cursor;
 mod entry;
 mod limit;
+mod past;
 mod reach;
 #[cfg(test)]
 pub mod tests;
@@ -35,6 +36,7 @@ use crate::access::Viewer;
 use cursor::Position;
 pub use entry::FeedEntry;
 pub(crate) use limit::was_inside;
+pub use past::{ItemPlace, PastEntry, PastItem, ShareHistory};
 pub use reach::{CursorReach, cursor_reach};
 pub(crate) use visibility::{ReaderAccess, Visibility};
 

@@ -2,5 +2,6 @@
 
 mod cross_share;
 mod groups;
+mod past;
 mod random;
 mod scenarios;
