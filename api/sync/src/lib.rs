@@ -13,7 +13,7 @@ mod cli;
 pub mod control;
 pub mod preset;
 
-pub use api_sync_engine::folder;
+pub use api_sync_engine::{existing, folder};
 use api_sync_engine::{failure, local, place, reconcile, remote, state, transfer};
 pub use api_sync_native as native;
 

@@ -58,7 +58,7 @@ fn after_a_move_to_another_disk_edits_are_sent_and_missing_files_return() {
 }
 
 #[test]
-fn a_copy_deletes_and_overwrites_nothing() {
+fn a_copy_deletes_overwrites_and_revives_nothing() {
     let setup = Setup::shared();
     let cases = [
         ("fresh", "rm -r copy; cp -a team copy; rm copy/b"),
@@ -76,10 +76,9 @@ fn a_copy_deletes_and_overwrites_nothing() {
         setup.client.run(&["rm", &format!("{share}:/deleted")]);
         shell(&setup, &format!("cd {share}; {script}"));
         sync(&setup, &copy, share);
-        let mut remote = remote_files(&setup, share);
+        let remote = remote_files(&setup, share);
         assert_eq!(files(&setup.client.path(&copy)), remote, "{share}");
-        remote.retain(|name| !name.starts_with("a (conflict"));
-        assert_eq!(remote, ["a", "b", "c", "deleted", "e", "edited", "sub/d"], "{share}");
+        assert_eq!(remote, ["a", "b", "c", "e", "edited", "sub/d"], "{share}");
         assert_eq!(setup.client.run(&["cat", &format!("{share}:/a")]).output, "newer");
     }
 }

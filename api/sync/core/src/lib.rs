@@ -10,6 +10,7 @@
 //! same trees always give the same plan. [`departures`] and [`Lineage`] find the items whose
 //! restrictions a step must carry over. The trees may be partial: [`select`] chooses the folders
 //! that they must hold. [`crossings`] plans the moves between several synced folders.
+//! [`plan_copy`] decides about the files that a directory had before its first pass.
 //!
 //! Never here: I/O, a clock, HTTP.
 
@@ -18,6 +19,7 @@ mod carried;
 mod crossings;
 mod departures;
 mod evidence;
+mod existing;
 mod identity;
 mod layout;
 mod losses;
@@ -46,6 +48,9 @@ pub use carried::{CarriedChange, carried_changes};
 pub use crossings::{BaseMove, Crossing, Crossings, crossings, parked_name, split_mount};
 pub use departures::{Cause, Departure, Stage, departures};
 pub use evidence::{Evidence, evidence};
+pub use existing::{
+    CopiedFile, CopyPlan, ExistingCopy, ItemPlace, KnownItem, KnownVersion, ShareHistory, plan_copy,
+};
 pub use identity::{companions, is_draft_of, possible_copies};
 pub use losses::{is_mass_deletion, series_delay_ms};
 pub use moves::{Arrangement, ItemIdentity, StepSubject, arrange};

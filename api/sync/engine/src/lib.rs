@@ -9,6 +9,7 @@
 //! Never here: I/O that bypasses `Host`, `World` or `Client`; process-wide state; server code.
 
 pub mod copy;
+pub mod existing;
 pub mod failure;
 pub mod folder;
 pub mod host;

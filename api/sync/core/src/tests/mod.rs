@@ -2,6 +2,7 @@
 
 mod crossings;
 mod evidence;
+mod existing;
 mod folding;
 mod guard;
 mod model;

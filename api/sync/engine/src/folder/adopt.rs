@@ -15,6 +15,7 @@ use crate::host::Host;
 use crate::local::disk::{FsCapabilities, Kind};
 use crate::local::scan;
 use crate::reconcile::sync;
+use crate::state::records::CopyCheck;
 use crate::state::{Edit, State};
 use crate::transfer::chunking;
 
@@ -144,6 +145,7 @@ impl Comparison {
             Edit::Settings(String::new()),
             Edit::Held(BTreeSet::new()),
             Edit::ForgetIntents,
+            Edit::CopyCheck(CopyCheck::due()),
             Edit::Folder(identity.to_owned()),
         ]);
         Ok(state.write(&edits)?)

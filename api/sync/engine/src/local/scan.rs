@@ -159,7 +159,7 @@ pub fn scan(
 
 impl Scan {
     /// Lists the direct children of `folder`, which is `path` in the tree.
-    pub(super) fn of_folder(
+    pub(crate) fn of_folder(
         host: &Host,
         path: &str,
         folder: &Path,

@@ -6,6 +6,7 @@
 //! In continuous sync, slow transfers outlive their round, and later rounds plan around them.
 
 mod content;
+mod existing;
 mod infected;
 mod joint;
 mod open_documents;
@@ -49,6 +50,7 @@ use crate::reconcile::running::RunningTransfers;
 use crate::reconcile::{answers, guard, ignore_file, kept, left_behind, protection, restore};
 use crate::remote::feed::{Feed, FetchedPage};
 use crate::remote::items;
+use crate::state::records::CopyCheck;
 use crate::state::{Edit, State};
 use crate::transfer::engine::Engine;
 
@@ -140,7 +142,7 @@ async fn run_passes(
     let (capabilities, probed) = capabilities(pair, state, is_other)?;
     if was.is_none() {
         // A first round that is interrupted has a base too.
-        state.write_unsynced(&[Edit::Folder(folder.clone())])?;
+        state.write_unsynced(&[Edit::Folder(folder.clone()), Edit::CopyCheck(CopyCheck::due())])?;
     }
     let mut run = Run { page, ..Run::new(engine, pair, state, transfers, capabilities, history)? };
     Box::pin(run.passes(is_other)).await?;
@@ -335,6 +337,9 @@ impl<'a> Run<'a> {
         let (round, comparison) =
             round::first(engine, pair, state, window, self.capabilities, entries, may_import)
                 .await?;
+        if Box::pin(self.start_from_copy(&round, is_other_folder)).await? {
+            return Ok(true);
+        }
         let scan_took = engine.world.now().since(began);
         self.transfers.limit_waiting(TRANSFER_WAIT_MIN.max(scan_took * TRANSFER_WAIT_FACTOR));
         // Then the next round does not repeat the work of this pass.
@@ -436,7 +441,10 @@ impl<'a> Run<'a> {
         {
             return Ok(Progress::Restart);
         }
-        answers::identify(engine, pair, state, &mut round, &options).await?;
+        // A replaced root says nothing about what the user has moved.
+        if !is_other_folder {
+            answers::identify(engine, pair, state, &mut round, &options).await?;
+        }
         self.observe(&round, &options).await?;
         let held = &mut self.move_failures;
         let mut arrangement =

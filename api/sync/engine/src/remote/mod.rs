@@ -4,5 +4,6 @@ pub(crate) mod authors;
 pub(crate) mod confirmations;
 pub mod device;
 pub mod feed;
+pub(crate) mod history;
 pub mod items;
 pub(crate) mod restrictions;

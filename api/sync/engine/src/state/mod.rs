@@ -36,14 +36,14 @@ use crate::host::Host;
 use crate::local::disk::FsCapabilities;
 use crate::state::changes::{CHANGED, CHANGED_IDS, SUMMARIES, Summary};
 use crate::state::nodes::CHILDREN;
-use crate::state::records::{DepartureRecord, Filters, Marks};
+use crate::state::records::{CopyCheck, DepartureRecord, Filters, Marks};
 
 /// The size of the page cache. The operating system caches the file too.
 pub const CACHE_BYTES: usize = 32 << 20;
 /// The same in a process that keeps several folders open.
 pub const SMALL_CACHE_BYTES: usize = 1 << 20;
 
-/// `case`, `cursor`, `filters`, `folder`, `format`, `held`, `marks`, `restrictions`,
+/// `case`, `copy`, `cursor`, `filters`, `folder`, `format`, `held`, `marks`, `restrictions`,
 /// `restrictions_cursor`, `seen`, `settings`, `undated`, `unsent`, `write_access`.
 const META: TableDefinition<'_, &str, &str> = TableDefinition::new("meta");
 /// path → [`Base`].
@@ -119,6 +119,7 @@ pub enum Edit {
     /// The digest of new settings, under which every folder has to be compared again.
     Settings(String),
     Filters(Filters),
+    CopyCheck(CopyCheck),
     /// The ids whose deletion waits for confirmation.
     Held(BTreeSet<String>),
     /// The topmost new folders whose modification times are still to be set.
@@ -313,6 +314,10 @@ impl State {
         self.record("held")
     }
 
+    pub(crate) fn copy_check(&self) -> Result<CopyCheck, StateError> {
+        self.record("copy")
+    }
+
     pub(crate) fn undated(&self) -> Result<BTreeSet<String>, StateError> {
         self.record("undated")
     }
@@ -431,6 +436,7 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
             set_meta(write, "settings", digest)
         }
         Edit::Filters(filters) => set_meta(write, "filters", &serde_json::to_string(filters)?),
+        Edit::CopyCheck(check) => set_meta(write, "copy", &serde_json::to_string(check)?),
         Edit::Intents { key, batch } => intents::store(write, *key, batch),
         Edit::AddIntents { key, more } => intents::add(write, *key, more),
         Edit::ForgetIntents => intents::clear(write),

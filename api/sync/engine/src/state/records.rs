@@ -6,6 +6,22 @@ use api_sync_core::{Departure, Inode, Stage};
 use node_base::{Sha256, Timestamp};
 use serde::{Deserialize, Serialize};
 
+/// The local items that have yet to be compared with the share's history.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CopyCheck {
+    /// Their topmost paths, each with whether it is a folder. An excluded one waits until it is
+    /// included. The empty path is the entire directory.
+    pub waiting: BTreeMap<String, bool>,
+    /// The identity of the last directory that was compared because it had replaced the root.
+    pub replaced_root: Option<String>,
+}
+
+impl CopyCheck {
+    pub(crate) fn due() -> Self {
+        Self { waiting: [(String::new(), true)].into(), replaced_root: None }
+    }
+}
+
 /// The filters that are remembered for a folder.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Filters {
