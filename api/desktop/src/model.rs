@@ -285,6 +285,8 @@ pub(crate) struct Share {
     pub(crate) personal: bool,
     /// The name of the user who shared a folder or file.
     pub(crate) shared_by: Option<String>,
+    /// The name of its directory in the account folder.
+    pub(crate) directory: String,
     /// A local folder to offer for it, which may not exist yet.
     pub(crate) suggested_path: String,
 }

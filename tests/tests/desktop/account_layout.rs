@@ -101,7 +101,7 @@ fn a_stopped_directory_may_be_emptied_or_deleted_and_its_state_then_expires() {
 }
 
 #[test]
-fn a_stopped_directory_without_a_usable_state_is_not_merged() {
+fn a_stopped_directory_without_a_usable_state_revives_nothing() {
     let it = Account::new(&[]);
     let database = it.stop_syncing().with_extension("redb");
     it.add_again();
@@ -111,12 +111,41 @@ fn a_stopped_directory_without_a_usable_state_is_not_merged() {
     it.stop_syncing();
     it.app.call("POST /api/resume", Null);
     it.team.owner.run(&["rm", &it.remote("a.txt")]);
-    let old = json!({"path": "~/ScaiDrive/Team", "share_id": it.share});
-    let refused = it.app.try_call("POST /api/folders", old);
-    assert!(refused.body.to_string().contains("is an old copy"), "{refused:?}");
     it.add_again();
-    assert_eq!(entries(&it.root.join("Team (2)")), ["docs"]);
-    assert_eq!(entries(&it.root.join("Team")), ["a.txt", "docs"]);
+    assert_eq!(entries(&it.root), ["My files", "Team"]);
+    assert_eq!(entries(&it.root.join("Team")), ["docs"]);
+}
+
+#[test]
+fn setup_counts_the_existing_files_and_uses_only_a_copy_or_a_chosen_directory() {
+    let team = Team::new();
+    let names = ["Chosen", "Copy", "Declined", "Unrelated"];
+    let ids = names.map(|name| team.share(name, "team"));
+    let write = |path: &str, content| team.setup.write(&format!("ScaiDrive/{path}"), content);
+    names.iter().for_each(|name| write(&format!("{name}/mine"), "mine"));
+    ["Copy/a.txt", "Declined/a.txt", "Copy/old"].iter().for_each(|path| write(path, "team"));
+    team.put(&format!("{}:/old", ids[1]), "team");
+    team.owner.run(&["rm", &format!("{}:/old", ids[1])]);
+    let (app, root) = (Desktop::start(team.home()), team.home().join("ScaiDrive"));
+    let count = |at: usize, directory: &str| {
+        let location = json!({"path": "~/ScaiDrive", "directory": directory});
+        let found = app.call(&format!("POST /api/shares/{}/copy", ids[at]), location);
+        json!(["identical", "outdated", "new", "is_copy"].map(|field| &found[field]))
+    };
+    assert_eq!(count(1, "Copy"), json!([1, 1, 1, true]));
+    assert_eq!(count(3, "Unrelated"), json!([0, 0, 1, false]));
+    assert_eq!(count(3, "Missing"), json!([null, null, null, null]));
+    assert_eq!(entries(&root.join("Copy")), ["a.txt", "mine", "old"]);
+
+    let choices = ids.iter().zip([Some(true), None, Some(false), None]);
+    let accept = Vec::from_iter(choices.map(|(id, used)| json!({"id": id, "use_existing": used})));
+    app.call("PUT /api/account-folder", json!({"path": "~/ScaiDrive", "accept": accept}));
+    ids[..2].iter().for_each(|id| team.setup.wait_for_remote(&format!("{id}:/mine"), "mine"));
+    for name in ["Declined (2)", "Unrelated (2)"] {
+        team.setup.wait_for_local(&format!("ScaiDrive/{name}/a.txt"), "team");
+    }
+    wait("the copy is current", || entries(&root.join("Copy")) == ["a.txt", "docs", "mine"]);
+    assert_eq!(entries(&root.join("Unrelated")), ["mine"]);
 }
 
 #[test]

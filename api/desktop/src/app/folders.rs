@@ -132,9 +132,6 @@ impl App {
     ) -> Result<KnownFolder, Problem> {
         let (path, now) = (checked.path.clone(), self.world.wall());
         self.world.blocking(move || folder::prune_stopped(host(), now)).await?;
-        if !checked.is_empty {
-            self.refuse_stale_copy(&path, remote).await?;
-        }
         self.world.blocking(move || paths::create_folder(&path)).await?;
         let open = || Box::pin(self.open_folder(session, &checked.path, remote));
         let known = {

@@ -30,7 +30,7 @@ use crate::settings::Settings;
 use crate::snapshot::snapshot;
 use crate::state::State;
 
-pub(crate) use account_folder::ShareChoice;
+pub(crate) use account_folder::{CopyLocation, ShareChoice};
 pub(crate) use folders::NewFolder;
 
 pub(crate) struct App {

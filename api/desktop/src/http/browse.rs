@@ -6,6 +6,7 @@ use axum::extract::Path;
 use serde::Deserialize;
 use serde_json::json;
 
+use crate::app::CopyLocation;
 use crate::http::wire::{AppState, Body, Parameters, PathRequest, Reply};
 use crate::model::{LocalListing, Share, ShareKind};
 use crate::paths;
@@ -23,6 +24,7 @@ pub(super) async fn shares(app: AppState) -> Reply<Vec<Share>> {
         kind: ShareKind::Share,
         personal: share.personal,
         shared_by: None,
+        directory: String::new(),
         suggested_path: String::new(),
     });
     let shared = shared.into_iter().map(|item| Share {
@@ -31,6 +33,7 @@ pub(super) async fn shares(app: AppState) -> Reply<Vec<Share>> {
         kind: if item.is_file { ShareKind::File } else { ShareKind::Folder },
         personal: false,
         shared_by: item.shared_by,
+        directory: String::new(),
         suggested_path: String::new(),
     });
     let shares = shares.chain(shared).map(move |share| {
@@ -38,7 +41,7 @@ pub(super) async fn shares(app: AppState) -> Reply<Vec<Share>> {
         let name = paths::directory_name(&share.name, share.personal, is_file);
         let suggested_path = paths::suggest(&name, &taken);
         taken.push(suggested_path.clone());
-        Share { suggested_path, ..share }
+        Share { directory: name, suggested_path, ..share }
     });
     Ok(Json(app.world.blocking(move || shares.collect()).await))
 }
@@ -51,6 +54,20 @@ pub(super) async fn share_entries(app: AppState, id: Path<String>, query: Query)
 pub(super) async fn share_sizes(app: AppState, id: Path<String>, query: Query) -> Reply<Sizes> {
     let path = paths::check_relative(&query.0.path)?;
     app.observe(app.session()?.sizes(&id, path).await).map(Json)
+}
+
+pub(super) async fn count_copy(app: AppState, id: Path<String>, body: Body<CopyLocation>) -> Reply {
+    let found = Box::pin(app.count_copy(&id, body.0)).await?;
+    Ok(Json(json!(found.map(|(path, counts)| {
+        json!({
+            "path": paths::display(&path),
+            "identical": counts.identical,
+            "identical_bytes": counts.identical_bytes,
+            "outdated": counts.outdated,
+            "new": counts.new,
+            "is_copy": counts.is_copy(),
+        })
+    }))))
 }
 
 pub(super) async fn folder_entries(

@@ -48,6 +48,7 @@ pub(crate) fn router(app: &Arc<App>) -> Router {
         .route("/api/shares", get(browse::shares))
         .route("/api/shares/{id}/entries", get(browse::share_entries))
         .route("/api/shares/{id}/sizes", get(browse::share_sizes))
+        .route("/api/shares/{id}/copy", post(browse::count_copy))
         .route("/api/file-manager", get(file_manager::overview))
         .route("/api/file-manager/badges", get(file_manager::badges))
         .route("/api/file-manager/target", get(file_manager::target))

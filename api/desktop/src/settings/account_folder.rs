@@ -41,6 +41,9 @@ pub(crate) struct Mount {
     pub(crate) folder_id: Option<String>,
     /// The subfolders that the new folder leaves out.
     pub(crate) excluded: Vec<String>,
+    /// The user's choice about a directory that already has the share's name and files.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) use_existing: Option<bool>,
     /// The app added it by itself, and has yet to announce that.
     pub(crate) is_new: bool,
     /// `name` has changed, and the directory has yet to follow.

@@ -1,12 +1,14 @@
 // What the user must decide about the account folder.
 import { useQuery } from '@tanstack/react-query';
 import { FileX, FolderPlus, TriangleAlert } from 'lucide-react';
+import { useState } from 'react';
 
 import { Button } from '../components/Button';
 import { formatBytes } from '../format';
 import type { Dialogs } from '../forms/Forms';
 import { accountFolderText as text, desktopText } from '../messages';
 import { MoveCard, OpenTopFolder, setUpAccountFolder } from './AccountFolder';
+import { copyQuery, ExistingCopy, usesCopy } from './ExistingCopy';
 import { Issue } from './Issue';
 import { useShortPath } from './local';
 import type { Offer, Share, Snapshot, Unsynced } from './model';
@@ -32,8 +34,11 @@ function describeOffer({ reason, bytes }: Offer): string {
   return text.offerReasons[reason === 'no_space' ? 'noSpace' : 'large'](formatBytes(bytes ?? 0));
 }
 
-function OfferIssue({ offer, dialogs }: { offer: Offer; dialogs: Dialogs }) {
+function OfferIssue({ offer, root, dialogs }: { offer: Offer; root: string; dialogs: Dialogs }) {
   const { id, name } = offer;
+  const copy = useQuery(copyQuery(id, { path: root, directory: name }));
+  const [chosen, setChosen] = useState<boolean>();
+  const share = { id, use_existing: usesCopy(copy, chosen) ?? false };
   const choose = (choice: object) => change('POST', '/account-folder/shares', choice);
   const chooseFolders = () =>
     dialogs.open((onClose) => (
@@ -41,21 +46,27 @@ function OfferIssue({ offer, dialogs }: { offer: Offer; dialogs: Dialogs }) {
         name={name}
         route={`/shares/${id}`}
         saved={{ select: [], excluded: [] }}
-        onSave={({ excluded }) => choose({ accept: [{ id, excluded }] })}
+        onSave={({ excluded }) => choose({ accept: [{ ...share, excluded }] })}
         onClose={onClose}
       />
     ));
   return (
     <Issue icon={FolderPlus} title={text.offer(name)} hint={describeOffer(offer)}>
+      <ExistingCopy
+        copy={copy}
+        isShared
+        choice={{ isUsed: share.use_existing, onChange: setChosen }}
+      />
       <div className="row wrap">
         <ActionButton
           variant={offer.reason === 'no_space' ? 'secondary' : 'primary'}
-          action={() => choose({ accept: [{ id }] })}
+          action={() => choose({ accept: [share] })}
+          disabled={copy.isPending}
         >
           {text.accept}
         </ActionButton>
         {!id.startsWith('fil_') && (
-          <Button onClick={chooseFolders}>{desktopText.selection.open}</Button>
+          <Button disabled={copy.isPending} onClick={chooseFolders}>{desktopText.selection.open}</Button>
         )}
         <ActionButton action={() => choose({ decline: [id] })}>{text.decline}</ActionButton>
       </div>
@@ -130,7 +141,7 @@ export function AccountFolderIssues({ state, dialogs }: Props) {
         </Issue>
       )}
       {folder?.offers.map((offer) => (
-        <OfferIssue key={offer.id} offer={offer} dialogs={dialogs} />
+        <OfferIssue key={offer.id} offer={offer} root={folder.path} dialogs={dialogs} />
       ))}
       {unsynced && needsAction(unsynced) && (
         <UnsyncedIssue state={state} dialogs={dialogs} unsynced={unsynced} />

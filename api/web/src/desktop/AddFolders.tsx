@@ -1,4 +1,4 @@
-import { useMutation, useQuery } from '@tanstack/react-query';
+import { useMutation, useQueries, useQuery } from '@tanstack/react-query';
 import { FolderCheck } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
 
@@ -9,6 +9,7 @@ import { FileIcon } from '../files/FileIcon';
 import { formatBytes } from '../format';
 import { useDialogs } from '../forms/Forms';
 import { accountFolderText, desktopText, formsText, shellText } from '../messages';
+import { copyQuery, type CopyResult, ExistingCopy, usesCopy } from './ExistingCopy';
 import { FolderChooser } from './FolderChooser';
 import { lastName, useShortPath } from './local';
 import type { LocalCheck, Selection, Share, Snapshot } from './model';
@@ -23,6 +24,8 @@ interface Choice extends Selection {
   isChecked: boolean;
   /** A place that the user has chosen for this share alone. */
   path?: string;
+  /** Whether to sync the files that the account folder already has under the share's name. */
+  useExisting?: boolean;
 }
 
 /** Creates the account folder, adds to it, or gives each share a place of its own. */
@@ -36,7 +39,7 @@ const checkLocation = (path: string) =>
 const checkAccountFolder = (path: string) =>
   call<LocalCheck>('GET', `/account-folder/check?path=${encodeURIComponent(path)}`);
 
-function Location({ path, share }: { path: string; share: Share }) {
+function Location({ path, share, copy }: { path: string; share: Share; copy?: CopyResult }) {
   const { data, error } = useQuery({
     queryKey: ['location', path],
     queryFn: () => checkLocation(path),
@@ -53,7 +56,7 @@ function Location({ path, share }: { path: string; share: Share }) {
           </>
         )}
       </p>
-      {share.kind !== 'file' && data?.exists && !data.is_empty && (
+      {share.kind !== 'file' && data?.exists && !data.is_empty && !copy?.data && (
         <p className="notice notice-warning" role="status">
           {share.personal ? text.merge : text.mergeShared}
         </p>
@@ -67,16 +70,21 @@ interface ShareRowProps {
   mode: Mode;
   share: Share;
   choice: Choice;
+  copy?: CopyResult;
   onChange: (choice: Choice) => void;
 }
 
-function ShareRow({ mode, share, choice, onChange }: ShareRowProps) {
+function ShareRow({ mode, share, choice, copy, onChange }: ShareRowProps) {
   const dialogs = useDialogs();
   const name = nameOf(share);
   const route = `/shares/${share.id}`;
   const size = useSize(route, choice.excluded);
   const path = choice.path ?? (mode === 'separate' ? share.suggested_path : undefined);
   const set = (changed: Partial<Choice>) => onChange({ ...choice, ...changed });
+  const copyChoice = {
+    isUsed: !!usesCopy(copy, choice.useExisting),
+    onChange: (useExisting: boolean) => set({ useExisting }),
+  };
   const chooseLocation = () =>
     dialogs.open((onClose) => (
       <FolderChooser
@@ -116,7 +124,14 @@ function ShareRow({ mode, share, choice, onChange }: ShareRowProps) {
       </label>
       {choice.isChecked && (
         <div className="share-details small">
-          {mode !== 'setup' && path && <Location path={path} share={share} />}
+          {mode !== 'setup' && path && <Location path={path} share={share} copy={copy} />}
+          {copy && (
+            <ExistingCopy
+              copy={copy}
+              isShared={!share.personal}
+              choice={mode !== 'setup' && path ? undefined : copyChoice}
+            />
+          )}
           {share.kind === 'file' && <p className="muted">{text.singleFile}</p>}
           {mode !== 'setup' && (
             <Button variant="ghost" className="accent" onClick={chooseLocation}>
@@ -175,8 +190,10 @@ interface AddFoldersProps {
   children?: ReactNode;
 }
 
-async function addSeparately(share: Share, { path = share.suggested_path, excluded }: Choice) {
-  const bytes = knownSize(`/shares/${share.id}`, excluded)?.selected;
+async function addSeparately(share: Share, choice: Choice, presentBytes: number) {
+  const { path = share.suggested_path, excluded } = choice;
+  const selected = knownSize(`/shares/${share.id}`, excluded)?.selected;
+  const bytes = selected && Math.max(0, selected - presentBytes);
   await change('POST', '/folders', { share_id: share.id, path, excluded, bytes }).catch((error) => {
     throw new UserError(formsText.fieldError(nameOf(share), errorMessage(error)));
   });
@@ -201,24 +218,39 @@ function ShareList(props: AddFoldersProps & { shares: Share[] }) {
     };
   const isInside = (share: Share) =>
     mode === 'setup' || (mode === 'inside' && !choiceOf(share).path);
+  const synced = state.folders.flatMap((it) => it.item_id ?? (it.remote_path ? [] : it.share_id));
+  const compared = props.shares.filter(
+    (it) => it.kind !== 'file' && choiceOf(it).isChecked && !synced.includes(it.id),
+  );
+  const copies = useQueries({
+    queries: compared.map((share) => {
+      const { path = share.suggested_path, excluded } = choiceOf(share);
+      const location = isInside(share) ? { path: root, directory: share.directory } : { path };
+      return copyQuery(share.id, { ...location, excluded });
+    }),
+  });
+  const copyOf = (share: Share): CopyResult | undefined =>
+    copies[compared.findIndex(({ id }) => id === share.id)];
+  const usesExisting = (share: Share) => usesCopy(copyOf(share), choiceOf(share).useExisting);
+  const presentBytes = (share: Share) =>
+    isInside(share) && !usesExisting(share) ? 0 : (copyOf(share)?.data?.identical_bytes ?? 0);
   const add = useMutation({
     async mutationFn(shares: Share[]) {
       onStart?.();
       const checked = shares.filter((it) => choiceOf(it).isChecked);
       const accept = checked
         .filter(isInside)
-        .map((it) => ({ id: it.id, excluded: choiceOf(it).excluded }));
+        .map((it) => ({ id: it.id, excluded: choiceOf(it).excluded, use_existing: usesExisting(it) }));
       const decline = shares.filter((it) => !checked.includes(it)).map(({ id }) => id);
       if (mode === 'setup') await change('PUT', '/account-folder', { path: root, accept, decline });
       else if (accept.length > 0) await change('POST', '/account-folder/shares', { accept });
       else if (mode === 'separate' && state.account_folder)
         await change('DELETE', '/account-folder');
       for (const share of checked)
-        if (!isInside(share)) await addSeparately(share, choiceOf(share));
+        if (!isInside(share)) await addSeparately(share, choiceOf(share), presentBytes(share));
       await onDone();
     },
   });
-  const synced = state.folders.flatMap((it) => it.item_id ?? (it.remote_path ? [] : it.share_id));
   const shares = add.isPending
     ? add.variables
     : props.shares.filter(({ id }) => !synced.includes(id));
@@ -229,7 +261,9 @@ function ShareList(props: AddFoldersProps & { shares: Share[] }) {
   if (shares.length === 0 && (mode !== 'setup' || isFirst))
     return <EmptyState icon={FolderCheck} title={text.empty} hint={text.emptyHint} />;
   const free = mode !== 'separate' && checked.every(isInside) ? disk.data?.free_bytes : null;
-  const isTooLarge = free != null && total !== undefined && total > free;
+  const isComparing = copies.some((it) => it.isPending);
+  const present = checked.reduce((sum, it) => sum + presentBytes(it), 0);
+  const isTooLarge = !isComparing && free != null && total !== undefined && total - present > free;
   const canFinish =
     checked.length > 0 || (state.folders.length > 0 && (isFirst || mode === 'setup'));
   const checkAll = (isChecked: boolean) =>
@@ -251,7 +285,7 @@ function ShareList(props: AddFoldersProps & { shares: Share[] }) {
               {accountFolderText.all}
             </label>
             <span className="small muted" role="status">
-              {total === undefined
+              {total === undefined || isComparing
                 ? accountFolderText.counting
                 : accountFolderText.total(formatBytes(total))}
               {free != null && ` · ${text.free(formatBytes(free))}`}
@@ -264,6 +298,7 @@ function ShareList(props: AddFoldersProps & { shares: Share[] }) {
                 mode={mode}
                 share={share}
                 choice={choiceOf(share)}
+                copy={copyOf(share)}
                 onChange={(choice) => setChoices({ ...choices, [share.id]: choice })}
               />
             )}
@@ -280,7 +315,7 @@ function ShareList(props: AddFoldersProps & { shares: Share[] }) {
       <Button
         variant="primary"
         busy={add.isPending}
-        disabled={!canFinish || isTooLarge}
+        disabled={!canFinish || isTooLarge || isComparing}
         onClick={() => add.mutate(shares)}
       >
         {checked.length === 0 && !isFirst && mode === 'setup'

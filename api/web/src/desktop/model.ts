@@ -221,6 +221,8 @@ export interface Share {
   kind: 'share' | 'folder' | 'file';
   personal: boolean;
   shared_by: string | null;
+  /** The name of its directory in the account folder. */
+  directory: string;
   suggested_path: string;
 }
 
@@ -244,6 +246,17 @@ export interface Link {
   is_restricted: boolean;
   expires_ms: number | null;
   warnings: string[];
+}
+
+/** What the first sync does with the files that a directory already has. */
+export interface CopyCounts {
+  path: string;
+  identical: number;
+  identical_bytes: number;
+  outdated: number;
+  new: number;
+  /** The share has or had at least half of them. */
+  is_copy: boolean;
 }
 
 export interface LocalCheck {

@@ -1,8 +1,10 @@
 //! The account folder: one synced folder for each share, side by side.
 //!
 //! This module has the user's operations. `shares` follows the server, `items` deals with what is
-//! saved beside the synced folders, and `moving` relocates folders.
+//! saved beside the synced folders, and `moving` relocates folders. `copies` compares the
+//! files that a user already has.
 
+mod copies;
 mod items;
 mod mounts;
 mod moving;
@@ -19,6 +21,7 @@ use api_sync::native::{host, top_level};
 use serde::Deserialize;
 use tokio::sync::{Mutex, MutexGuard, Notify};
 
+pub(crate) use self::copies::CopyLocation;
 use crate::app::App;
 use crate::app::folders::FOLDERS_MAX;
 use crate::model::account_folder::UnsyncedReason;
@@ -52,6 +55,7 @@ struct AcceptedShare {
     id: String,
     #[serde(default)]
     excluded: Vec<String>,
+    use_existing: Option<bool>,
 }
 
 /// Returns the id of the share or shared item that a folder syncs.
@@ -119,7 +123,9 @@ impl ShareChoice {
             let Some(root) = roots.iter().find(|root| root.id == share.id) else { continue };
             let (name, excluded) = (names::of_root(root), share.excluded.clone());
             account.offers.remove(&root.id);
-            account.mounts.insert(root.id.clone(), Mount { name, excluded, ..Mount::default() });
+            let mount =
+                Mount { name, excluded, use_existing: share.use_existing, ..Mount::default() };
+            account.mounts.insert(root.id.clone(), mount);
         }
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use api_language::message;
 use api_sync::Failure;
 use api_sync::account::RemoteRoot;
-use api_sync::folder::{self, KnownFolder, RemoteFolder, wipe};
+use api_sync::folder::{self, KnownFolder, wipe};
 use api_sync::native::{host, top_level};
 use node_base::Duration;
 use node_world::Instant;
@@ -51,15 +51,14 @@ fn former_sync(account: &AccountFolder, id: &str, path: &Path) -> Option<Unsynce
     Some(pin.reason)
 }
 
-/// A directory with files is used only if it has the state of its last sync with this share, or
-/// holds only the unsent work from a loss of access. Other files would be uploaded to the share's
-/// members.
+/// Returns a free name, or else `true` with the directory that has the state of its last sync with
+/// this share, or holds only the unsent work from a loss of access.
 fn choose_directory(
     account: &AccountFolder,
     known: &[KnownFolder],
     id: &str,
     name: &str,
-) -> Result<String, Problem> {
+) -> Result<(String, bool), Problem> {
     let (items, mut taken) = (list(&account.path)?, reserved_names(account, known, id));
     let mut stopped = folder::stopped_folders(host())?;
     let owner = wipe::Owner::User(account.account.user_id.clone());
@@ -70,12 +69,12 @@ fn choose_directory(
             || former_sync(account, id, &path)
                 .is_some_and(|it| it == UnsyncedReason::Kept || has_state(known, id, &path));
         if is_own && !taken.contains(&item.name) {
-            return Ok(item.name);
+            return Ok((item.name, true));
         }
         let is_usable = names::is_made_from(&item.name, name) && top_level::is_empty_folder(&path);
         taken.extend((!is_usable).then_some(item.name));
     }
-    Ok(names::free(name, &taken))
+    Ok((names::free(name, &taken), false))
 }
 
 fn is_in_place(folder: &KnownFolder) -> bool {
@@ -105,33 +104,6 @@ fn way_back(
 impl App {
     fn known_folders(&self) -> Vec<KnownFolder> {
         self.state.borrow().known.values().cloned().collect()
-    }
-
-    /// Refuses a directory that was stopped and has lost its state, as in earlier releases. A merge
-    /// would upload whatever colleagues have deleted or moved since.
-    pub(in crate::app) async fn refuse_stale_copy(
-        &self,
-        path: &Path,
-        remote: &RemoteFolder,
-    ) -> Result<(), Problem> {
-        let Ok(account) = self.account_folder() else { return Ok(()) };
-        let id = remote.folder_id.clone().unwrap_or_else(|| remote.share_id.clone());
-        let path = path.to_owned();
-        let check = move || -> Result<(), Problem> {
-            let all = [folder::known_folders(host())?, folder::stopped_folders(host())?].concat();
-            if former_sync(&account, &id, &path) != Some(UnsyncedReason::Stopped)
-                || has_state(&all, &id, &path)
-            {
-                return Ok(());
-            }
-            let message = message!(
-                "{path} is an old copy, and would bring back deleted files. Choose a new or \
-                 empty folder.",
-                path = paths::display(&path)
-            );
-            Err(Problem::new(ProblemCode::Conflict, message))
-        };
-        self.world.blocking(check).await
     }
 
     async fn edit_mount(&self, id: &str, change: impl FnOnce(&mut Mount)) -> Result<(), Problem> {
@@ -188,7 +160,11 @@ impl App {
         } else {
             let (known, share_id, name) = (self.known_folders(), id.to_owned(), mount.name.clone());
             let choose = move || choose_directory(&account, &known, &share_id, &name);
-            let directory = self.world.blocking(choose).await?;
+            let (mut directory, is_own) = self.world.blocking(choose).await?;
+            if !is_own {
+                directory =
+                    Box::pin(self.usable_copy(&root, id, mount)).await?.unwrap_or(directory);
+            }
             path = root.join(&directory);
             self.edit_mount(id, |mount| mount.directory = directory).await?;
             let (path, share_id) = (path.to_string_lossy().into_owned(), id.to_owned());
@@ -200,6 +176,7 @@ impl App {
             if let Some(mount) = account.mounts.get_mut(id) {
                 (mount.folder_id, mount.excluded, mount.is_new) =
                     (Some(folder_id), Vec::new(), false);
+                mount.use_existing = None;
             }
         };
         self.edit_account(finish).await?;

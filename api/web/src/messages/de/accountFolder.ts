@@ -1,3 +1,5 @@
+import { plural } from './plural';
+
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const accountFolderText = {
   title: 'ScaiDrive-Ordner',
@@ -6,7 +8,15 @@ export const accountFolderText = {
   oneFolderHint: 'Er folgt Teamordnern, die hinzukommen, umbenannt oder entfernt werden.',
   turnOn: 'Einschalten',
   location: 'Speicherort Ihrer Dateien',
-  existing: 'Was schon in diesem Ordner liegt, bleibt dort und wird nicht hochgeladen.',
+  existing: 'Was schon in diesem Ordner liegt, bleibt unberührt, soweit unten nichts anderes steht.',
+  copy: {
+    use: (path: string) => `Die Dateien in ${path} verwenden`,
+    unused: 'Sie bleiben unverändert. Ein eigener Ordner wird angelegt.',
+    identical: (count: number) => `Identisch, nicht erneut übertragen: ${plural(count, 'Datei', 'Dateien')}`,
+    outdated: (count: number) => `Veraltet, in den lokalen Papierkorb verschoben: ${plural(count, 'Datei', 'Dateien')}`,
+    added: (count: number) => `Neu, hochgeladen: ${plural(count, 'Datei', 'Dateien')}`,
+    addedShared: (count: number) => `Neu, hochgeladen und für andere im Teamordner sichtbar: ${plural(count, 'Datei', 'Dateien')}`,
+  },
   all: 'Alle auswählen',
   total: (size: string) => `${size} ausgewählt`,
   counting: 'Wird berechnet…',

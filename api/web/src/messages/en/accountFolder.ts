@@ -1,3 +1,5 @@
+import { plural } from './plural';
+
 export const accountFolderText = {
   title: 'ScaiDrive folder',
   hint: 'New team folders appear here by themselves.',
@@ -5,7 +7,15 @@ export const accountFolderText = {
   oneFolderHint: 'It follows team folders that are added, renamed or removed.',
   turnOn: 'Turn on',
   location: 'Where to keep your files',
-  existing: 'What is in this folder already stays where it is, and is not uploaded.',
+  existing: 'What is in this folder already is left alone, except as shown below.',
+  copy: {
+    use: (path: string) => `Use the files in ${path}`,
+    unused: 'They stay as they are. A separate folder is created.',
+    identical: (count: number) => `Identical, not transferred again: ${plural(count, 'file')}`,
+    outdated: (count: number) => `Outdated, moved to the local trash: ${plural(count, 'file')}`,
+    added: (count: number) => `New, uploaded: ${plural(count, 'file')}`,
+    addedShared: (count: number) => `New, uploaded and visible to others in the team folder: ${plural(count, 'file')}`,
+  },
   all: 'Select all',
   total: (size: string) => `${size} selected`,
   counting: 'Counting…',

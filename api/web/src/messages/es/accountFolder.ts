@@ -1,3 +1,5 @@
+import { plural } from './plural';
+
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const accountFolderText = {
   title: 'Carpeta de ScaiDrive',
@@ -6,7 +8,15 @@ export const accountFolderText = {
   oneFolderHint: 'Sigue a las carpetas de equipo que se añaden, cambian de nombre o se eliminan.',
   turnOn: 'Activar',
   location: 'Dónde guardar tus archivos',
-  existing: 'Lo que ya hay en esta carpeta se queda donde está y no se sube.',
+  existing: 'Lo que ya hay en esta carpeta no se toca, salvo lo que se indica abajo.',
+  copy: {
+    use: (path: string) => `Usar los archivos de ${path}`,
+    unused: 'Se quedan como están. Se crea una carpeta aparte.',
+    identical: (count: number) => `Idénticos, no se transfieren de nuevo: ${plural(count, 'archivo', 'archivos')}`,
+    outdated: (count: number) => `Obsoletos, se mueven a la papelera local: ${plural(count, 'archivo', 'archivos')}`,
+    added: (count: number) => `Nuevos, se suben: ${plural(count, 'archivo', 'archivos')}`,
+    addedShared: (count: number) => `Nuevos, se suben y los verán los demás miembros de la carpeta de equipo: ${plural(count, 'archivo', 'archivos')}`,
+  },
   all: 'Seleccionar todo',
   total: (size: string) => `${size} seleccionados`,
   counting: 'Calculando…',

@@ -1,3 +1,5 @@
+import { plural } from './plural';
+
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const accountFolderText = {
   title: 'Dossier ScaiDrive',
@@ -6,7 +8,15 @@ export const accountFolderText = {
   oneFolderHint: 'Il suit les dossiers d’équipe ajoutés, renommés ou retirés.',
   turnOn: 'Activer',
   location: 'Emplacement de vos fichiers',
-  existing: 'Ce que ce dossier contient déjà reste en place et n’est pas envoyé.',
+  existing: 'Ce que contient déjà ce dossier reste intact, sauf indication ci-dessous.',
+  copy: {
+    use: (path: string) => `Utiliser les fichiers de ${path}`,
+    unused: 'Ils restent tels quels. Un dossier distinct est créé.',
+    identical: (count: number) => `Identiques, non transférés à nouveau : ${plural(count, 'fichier', 'fichiers')}`,
+    outdated: (count: number) => `Obsolètes, placés dans la corbeille locale : ${plural(count, 'fichier', 'fichiers')}`,
+    added: (count: number) => `Nouveaux, envoyés : ${plural(count, 'fichier', 'fichiers')}`,
+    addedShared: (count: number) => `Nouveaux, envoyés et visibles des autres membres du dossier d’équipe : ${plural(count, 'fichier', 'fichiers')}`,
+  },
   all: 'Tout sélectionner',
   total: (size: string) => `${size} sélectionnés`,
   counting: 'Calcul en cours…',

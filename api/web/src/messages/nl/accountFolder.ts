@@ -1,3 +1,5 @@
+import { plural } from './plural';
+
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const accountFolderText = {
   title: 'ScaiDrive-map',
@@ -6,7 +8,15 @@ export const accountFolderText = {
   oneFolderHint: 'Deze volgt teammappen die worden toegevoegd, hernoemd of verwijderd.',
   turnOn: 'Inschakelen',
   location: 'Locatie van je bestanden',
-  existing: 'Wat al in deze map staat, blijft staan en wordt niet geüpload.',
+  existing: 'Wat al in deze map staat, blijft ongemoeid, tenzij hieronder anders staat.',
+  copy: {
+    use: (path: string) => `De bestanden in ${path} gebruiken`,
+    unused: 'Ze blijven ongewijzigd. Er wordt een aparte map gemaakt.',
+    identical: (count: number) => `Identiek, niet opnieuw overgedragen: ${plural(count, 'bestand', 'bestanden')}`,
+    outdated: (count: number) => `Verouderd, naar de lokale prullenbak verplaatst: ${plural(count, 'bestand', 'bestanden')}`,
+    added: (count: number) => `Nieuw, geüpload: ${plural(count, 'bestand', 'bestanden')}`,
+    addedShared: (count: number) => `Nieuw, geüpload en zichtbaar voor anderen in de teammap: ${plural(count, 'bestand', 'bestanden')}`,
+  },
   all: 'Alles selecteren',
   total: (size: string) => `${size} geselecteerd`,
   counting: 'Berekenen…',
