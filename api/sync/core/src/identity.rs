@@ -106,7 +106,9 @@ pub(crate) struct Matching<'a> {
 impl<'a> Matching<'a> {
     pub(crate) fn of(trees: &'a Trees, options: &Options) -> Self {
         let in_place = Self::in_place(trees, options);
-        let is_renumbered = witnesses(trees, &in_place.missing).iter().any(|it| it.confirms(trees));
+        // The numbers in a replaced root have nothing to do with those of the base.
+        let is_renumbered = options.other_folder
+            || witnesses(trees, &in_place.missing).iter().any(|it| it.confirms(trees));
         let mut matching = in_place.with_inodes(is_renumbered);
         if !matching.new.is_empty() && !matching.missing.is_empty() {
             matching.match_copies();

@@ -42,6 +42,22 @@ fn new_inode_numbers_alone_change_nothing() {
 }
 
 #[test]
+fn an_inode_in_a_replaced_root_is_no_move() {
+    for other_folder in [false, true] {
+        let mut model = Model::default();
+        model.create(&CLIENTS);
+        model.move_here("a/x", "b/z");
+        // This leaves only the inode as evidence.
+        if let Some(Here::File { content, .. }) = model.here.get_mut("b/z") {
+            *content += 100;
+        }
+        let steps = model.sync(&Options { other_folder, ..options() });
+        let is_moved = steps.iter().any(|step| matches!(step, Step::MoveRemote { .. }));
+        assert_eq!(is_moved, !other_folder, "{steps:?}");
+    }
+}
+
+#[test]
 fn changes_beside_new_inode_numbers_reach_their_own_items() {
     for shift in 1..CLIENTS.len() {
         let mut model = lookalikes();

@@ -162,8 +162,9 @@ async fn run_passes(
     if pair.memory.watcher.is_none() || pair.memory.unsure_since.is_some() {
         edits.extend(since.map(Edit::ForgetOwn));
     }
-    let is_through =
-        outcome.problems.is_empty() && !outcome.has_work_left() && !outcome.held.is_paused;
+    // A refusal may last, and no move is recognized while the root counts as replaced.
+    let has_failed = outcome.problems.len() > outcome.refusals.len();
+    let is_through = !has_failed && !outcome.has_work_left() && !outcome.held.is_paused;
 
     if was.is_none() || (is_other && is_through) {
         edits.extend(probed.map(Edit::FsCapabilities).into_iter().chain([Edit::Folder(folder)]));
