@@ -236,8 +236,12 @@ impl ShareHistory {
         if is_unwalked {
             self.tasks.push(Task::Item(id, has_left));
         }
+        // A restore may have put it elsewhere.
+        let is_displaced = is_visible && item.is_some_and(|item| item.parent != change.parent);
         let place = match (&change.old, &change.name) {
-            (_, Some(name)) if is_deletion && has_left => (change.parent, name.clone()),
+            (_, Some(name)) if is_deletion && (has_left || is_displaced) => {
+                (change.parent, name.clone())
+            }
             (Some(old), _) if is_visible || self.purged.contains(&id) => old.clone(),
             (_, _) => return Ok(true),
         };
