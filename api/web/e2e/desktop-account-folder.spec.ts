@@ -48,7 +48,10 @@ test('one folder holds all shares, asks about large ones, and can be moved', asy
   };
   await user.putFiles({ 'notes.txt': 'n'.repeat(1000) });
   await createShare('Marketing', 2000);
-  await writeTree(desktop.home, { 'Drive/old.txt': 'old' });
+  await writeTree(desktop.home, {
+    'Drive/old.txt': 'old',
+    'Drive/Marketing/file.txt': 'x'.repeat(2000),
+  });
   await page.goto(await desktop.pageUrl());
   await page.getByLabel('Server address').fill(user.node.url);
   const [tab] = await Promise.all([
@@ -77,6 +80,8 @@ test('one folder holds all shares, asks about large ones, and can be moved', asy
     await button(page, 'Change location').click();
     await chooseFolder(page, 'Drive');
     await page.getByText('is not uploaded').waitFor();
+    await expect(checkbox(page, 'Use the files in')).toBeChecked();
+    await page.getByText('Identical, not transferred again: 1 file').waitFor();
     await checkScreen(page, 'desktop-account-setup');
     await button(page, 'Start syncing').click();
     await expectEntries('Drive').toEqual(['Marketing', 'My files', 'old.txt']);

@@ -8,7 +8,7 @@ export const accountFolderText = {
   oneFolderHint: 'Er folgt Teamordnern, die hinzukommen, umbenannt oder entfernt werden.',
   turnOn: 'Einschalten',
   location: 'Speicherort Ihrer Dateien',
-  existing: 'Was schon in diesem Ordner liegt, bleibt unberührt, soweit unten nichts anderes steht.',
+  existing: 'Was schon in diesem Ordner liegt, wird nur hochgeladen, wenn es unten steht.',
   copy: {
     use: (path: string) => `Die Dateien in ${path} verwenden`,
     unused: 'Sie bleiben unverändert. Ein eigener Ordner wird angelegt.',

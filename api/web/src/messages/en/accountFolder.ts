@@ -7,7 +7,7 @@ export const accountFolderText = {
   oneFolderHint: 'It follows team folders that are added, renamed or removed.',
   turnOn: 'Turn on',
   location: 'Where to keep your files',
-  existing: 'What is in this folder already is left alone, except as shown below.',
+  existing: 'What is in this folder already is not uploaded, except as shown below.',
   copy: {
     use: (path: string) => `Use the files in ${path}`,
     unused: 'They stay as they are. A separate folder is created.',

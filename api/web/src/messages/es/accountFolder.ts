@@ -8,7 +8,7 @@ export const accountFolderText = {
   oneFolderHint: 'Sigue a las carpetas de equipo que se añaden, cambian de nombre o se eliminan.',
   turnOn: 'Activar',
   location: 'Dónde guardar tus archivos',
-  existing: 'Lo que ya hay en esta carpeta no se toca, salvo lo que se indica abajo.',
+  existing: 'Lo que ya hay en esta carpeta no se sube, salvo lo que se indica abajo.',
   copy: {
     use: (path: string) => `Usar los archivos de ${path}`,
     unused: 'Se quedan como están. Se crea una carpeta aparte.',

@@ -8,7 +8,7 @@ export const accountFolderText = {
   oneFolderHint: 'Il suit les dossiers d’équipe ajoutés, renommés ou retirés.',
   turnOn: 'Activer',
   location: 'Emplacement de vos fichiers',
-  existing: 'Ce que contient déjà ce dossier reste intact, sauf indication ci-dessous.',
+  existing: 'Ce que contient déjà ce dossier n’est pas envoyé, sauf indication ci-dessous.',
   copy: {
     use: (path: string) => `Utiliser les fichiers de ${path}`,
     unused: 'Ils restent tels quels. Un dossier distinct est créé.',

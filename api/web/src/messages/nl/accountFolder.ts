@@ -8,7 +8,7 @@ export const accountFolderText = {
   oneFolderHint: 'Deze volgt teammappen die worden toegevoegd, hernoemd of verwijderd.',
   turnOn: 'Inschakelen',
   location: 'Locatie van je bestanden',
-  existing: 'Wat al in deze map staat, blijft ongemoeid, tenzij hieronder anders staat.',
+  existing: 'Wat al in deze map staat, wordt niet geüpload, tenzij het hieronder staat.',
   copy: {
     use: (path: string) => `De bestanden in ${path} gebruiken`,
     unused: 'Ze blijven ongewijzigd. Er wordt een aparte map gemaakt.',
