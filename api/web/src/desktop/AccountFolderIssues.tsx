@@ -66,7 +66,9 @@ function OfferIssue({ offer, root, dialogs }: { offer: Offer; root: string; dial
           {text.accept}
         </ActionButton>
         {!id.startsWith('fil_') && (
-          <Button disabled={copy.isPending} onClick={chooseFolders}>{desktopText.selection.open}</Button>
+          <Button disabled={copy.isPending} onClick={chooseFolders}>
+            {desktopText.selection.open}
+          </Button>
         )}
         <ActionButton action={() => choose({ decline: [id] })}>{text.decline}</ActionButton>
       </div>

@@ -1,6 +1,6 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
 import { plural } from './plural';
 
-// Model-translated from ../en, and not reviewed by a native speaker.
 export const accountFolderText = {
   title: 'ScaiDrive-Ordner',
   hint: 'Neue Teamordner erscheinen hier von selbst.',
@@ -12,10 +12,14 @@ export const accountFolderText = {
   copy: {
     use: (path: string) => `Die Dateien in ${path} verwenden`,
     unused: 'Sie bleiben unverändert. Ein eigener Ordner wird angelegt.',
-    identical: (count: number) => `Identisch, nicht erneut übertragen: ${plural(count, 'Datei', 'Dateien')}`,
-    outdated: (count: number) => `Veraltet, in den lokalen Papierkorb verschoben: ${plural(count, 'Datei', 'Dateien')}`,
+    identical: (count: number) =>
+      `Identisch, nicht erneut übertragen: ${plural(count, 'Datei', 'Dateien')}`,
+    outdated: (count: number) =>
+      `Veraltet, in den lokalen Papierkorb verschoben: ${plural(count, 'Datei', 'Dateien')}`,
     added: (count: number) => `Neu, hochgeladen: ${plural(count, 'Datei', 'Dateien')}`,
-    addedShared: (count: number) => `Neu, hochgeladen und für andere im Teamordner sichtbar: ${plural(count, 'Datei', 'Dateien')}`,
+    addedShared: (count: number) =>
+      'Neu, hochgeladen und für andere im Teamordner sichtbar: ' +
+      plural(count, 'Datei', 'Dateien'),
   },
   all: 'Alle auswählen',
   total: (size: string) => `${size} ausgewählt`,

@@ -14,7 +14,8 @@ export const accountFolderText = {
     identical: (count: number) => `Identical, not transferred again: ${plural(count, 'file')}`,
     outdated: (count: number) => `Outdated, moved to the local trash: ${plural(count, 'file')}`,
     added: (count: number) => `New, uploaded: ${plural(count, 'file')}`,
-    addedShared: (count: number) => `New, uploaded and visible to others in the team folder: ${plural(count, 'file')}`,
+    addedShared: (count: number) =>
+      `New, uploaded and visible to others in the team folder: ${plural(count, 'file')}`,
   },
   all: 'Select all',
   total: (size: string) => `${size} selected`,

@@ -1,6 +1,6 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
 import { plural } from './plural';
 
-// Model-translated from ../en, and not reviewed by a native speaker.
 export const accountFolderText = {
   title: 'Carpeta de ScaiDrive',
   hint: 'Las carpetas de equipo nuevas aparecen aquí automáticamente.',
@@ -12,10 +12,14 @@ export const accountFolderText = {
   copy: {
     use: (path: string) => `Usar los archivos de ${path}`,
     unused: 'Se quedan como están. Se crea una carpeta aparte.',
-    identical: (count: number) => `Idénticos, no se transfieren de nuevo: ${plural(count, 'archivo', 'archivos')}`,
-    outdated: (count: number) => `Obsoletos, se mueven a la papelera local: ${plural(count, 'archivo', 'archivos')}`,
+    identical: (count: number) =>
+      `Idénticos, no se transfieren de nuevo: ${plural(count, 'archivo', 'archivos')}`,
+    outdated: (count: number) =>
+      `Obsoletos, se mueven a la papelera local: ${plural(count, 'archivo', 'archivos')}`,
     added: (count: number) => `Nuevos, se suben: ${plural(count, 'archivo', 'archivos')}`,
-    addedShared: (count: number) => `Nuevos, se suben y los verán los demás miembros de la carpeta de equipo: ${plural(count, 'archivo', 'archivos')}`,
+    addedShared: (count: number) =>
+      'Nuevos, se suben y los verán los demás miembros de la carpeta de equipo: ' +
+      plural(count, 'archivo', 'archivos'),
   },
   all: 'Seleccionar todo',
   total: (size: string) => `${size} seleccionados`,

@@ -1,6 +1,6 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
 import { plural } from './plural';
 
-// Model-translated from ../en, and not reviewed by a native speaker.
 export const accountFolderText = {
   title: 'Dossier ScaiDrive',
   hint: 'Les nouveaux dossiers d’équipe apparaissent ici automatiquement.',
@@ -12,10 +12,14 @@ export const accountFolderText = {
   copy: {
     use: (path: string) => `Utiliser les fichiers de ${path}`,
     unused: 'Ils restent tels quels. Un dossier distinct est créé.',
-    identical: (count: number) => `Identiques, non transférés à nouveau : ${plural(count, 'fichier', 'fichiers')}`,
-    outdated: (count: number) => `Obsolètes, placés dans la corbeille locale : ${plural(count, 'fichier', 'fichiers')}`,
+    identical: (count: number) =>
+      `Identiques, non transférés à nouveau : ${plural(count, 'fichier', 'fichiers')}`,
+    outdated: (count: number) =>
+      `Obsolètes, placés dans la corbeille locale : ${plural(count, 'fichier', 'fichiers')}`,
     added: (count: number) => `Nouveaux, envoyés : ${plural(count, 'fichier', 'fichiers')}`,
-    addedShared: (count: number) => `Nouveaux, envoyés et visibles des autres membres du dossier d’équipe : ${plural(count, 'fichier', 'fichiers')}`,
+    addedShared: (count: number) =>
+      'Nouveaux, envoyés et visibles des autres membres du dossier d’équipe : ' +
+      plural(count, 'fichier', 'fichiers'),
   },
   all: 'Tout sélectionner',
   total: (size: string) => `${size} sélectionnés`,

@@ -1,6 +1,6 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
 import { plural } from './plural';
 
-// Model-translated from ../en, and not reviewed by a native speaker.
 export const accountFolderText = {
   title: 'ScaiDrive-map',
   hint: 'Nieuwe teammappen verschijnen hier vanzelf.',
@@ -12,10 +12,14 @@ export const accountFolderText = {
   copy: {
     use: (path: string) => `De bestanden in ${path} gebruiken`,
     unused: 'Ze blijven ongewijzigd. Er wordt een aparte map gemaakt.',
-    identical: (count: number) => `Identiek, niet opnieuw overgedragen: ${plural(count, 'bestand', 'bestanden')}`,
-    outdated: (count: number) => `Verouderd, naar de lokale prullenbak verplaatst: ${plural(count, 'bestand', 'bestanden')}`,
+    identical: (count: number) =>
+      `Identiek, niet opnieuw overgedragen: ${plural(count, 'bestand', 'bestanden')}`,
+    outdated: (count: number) =>
+      `Verouderd, naar de lokale prullenbak verplaatst: ${plural(count, 'bestand', 'bestanden')}`,
     added: (count: number) => `Nieuw, geüpload: ${plural(count, 'bestand', 'bestanden')}`,
-    addedShared: (count: number) => `Nieuw, geüpload en zichtbaar voor anderen in de teammap: ${plural(count, 'bestand', 'bestanden')}`,
+    addedShared: (count: number) =>
+      'Nieuw, geüpload en zichtbaar voor anderen in de teammap: ' +
+      plural(count, 'bestand', 'bestanden'),
   },
   all: 'Alles selecteren',
   total: (size: string) => `${size} geselecteerd`,
