@@ -111,12 +111,15 @@ export const decisionsText = {
   localTrash: {
     title: 'Lokaler Papierkorb',
     hint: 'Dateien, die der Sync von diesem Computer entfernt, bleiben hier bis zu 30 Tage. Bei Platzmangel werden die ältesten früher gelöscht.',
-    size: (count: number, size: string) => `Der lokale Papierkorb enthält ${plural(count, 'Datei', 'Dateien')} (${size}).`,
+    size: (count: number, size: string) =>
+      `Der lokale Papierkorb enthält ${plural(count, 'Datei', 'Dateien')} (${size}).`,
     isEmpty: 'Der lokale Papierkorb ist leer.',
     empty: 'Lokalen Papierkorb leeren',
     emptyTitle: 'Lokalen Papierkorb leeren?',
-    emptyHint: 'Seine Dateien werden endgültig von diesem Computer gelöscht. Auf dem Server ändert sich nichts.',
-    unconfirmed: (count: number) => `Von ${plural(count, 'Datei', 'Dateien')} hat der Server vielleicht keine Kopie, etwa von Versionen, die Sie bei einem Konflikt verworfen haben.`,
+    emptyHint:
+      'Seine Dateien werden endgültig von diesem Computer gelöscht. Auf dem Server ändert sich nichts.',
+    unconfirmed: (count: number) =>
+      `Von ${plural(count, 'Datei', 'Dateien')} hat der Server vielleicht keine Kopie, etwa von Versionen, die Sie bei einem Konflikt verworfen haben.`,
   },
   patterns: {
     open: 'Ignoriermuster bearbeiten',

@@ -107,12 +107,15 @@ export const decisionsText = {
   localTrash: {
     title: 'Local trash',
     hint: 'Files that sync removes from this computer are kept here for up to 30 days. The oldest go earlier when space is short.',
-    size: (count: number, size: string) => `The local trash has ${plural(count, 'file')} (${size}).`,
+    size: (count: number, size: string) =>
+      `The local trash has ${plural(count, 'file')} (${size}).`,
     isEmpty: 'The local trash is empty.',
     empty: 'Empty the local trash',
     emptyTitle: 'Empty the local trash?',
-    emptyHint: 'Its files are permanently deleted from this computer. Nothing changes on the server.',
-    unconfirmed: (count: number) => `The server may have no copy of ${plural(count, 'file')}, such as versions that you discarded in a conflict.`,
+    emptyHint:
+      'Its files are permanently deleted from this computer. Nothing changes on the server.',
+    unconfirmed: (count: number) =>
+      `The server may have no copy of ${plural(count, 'file')}, such as versions that you discarded in a conflict.`,
   },
   patterns: {
     open: 'Edit ignore patterns',

@@ -110,12 +110,15 @@ export const decisionsText = {
   localTrash: {
     title: 'Papelera local',
     hint: 'Los archivos que la sincronización quita de este equipo se guardan aquí hasta 30 días. Si falta espacio, los más antiguos se eliminan antes.',
-    size: (count: number, size: string) => `La papelera local contiene ${plural(count, 'archivo', 'archivos')} (${size}).`,
+    size: (count: number, size: string) =>
+      `La papelera local contiene ${plural(count, 'archivo', 'archivos')} (${size}).`,
     isEmpty: 'La papelera local está vacía.',
     empty: 'Vaciar la papelera local',
     emptyTitle: '¿Vaciar la papelera local?',
-    emptyHint: 'Sus archivos se eliminan de este equipo de forma definitiva. En el servidor no cambia nada.',
-    unconfirmed: (count: number) => `Puede que el servidor no tenga copia de ${plural(count, 'archivo', 'archivos')}, como las versiones que descartaste en un conflicto.`,
+    emptyHint:
+      'Sus archivos se eliminan de este equipo de forma definitiva. En el servidor no cambia nada.',
+    unconfirmed: (count: number) =>
+      `Puede que el servidor no tenga copia de ${plural(count, 'archivo', 'archivos')}, como las versiones que descartaste en un conflicto.`,
   },
   patterns: {
     open: 'Editar patrones para ignorar',

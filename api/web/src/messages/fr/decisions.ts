@@ -114,12 +114,15 @@ export const decisionsText = {
   localTrash: {
     title: 'Corbeille locale',
     hint: 'Les fichiers que la synchro retire de cet ordinateur restent ici jusqu’à 30 jours. Si la place manque, les plus anciens sont supprimés plus tôt.',
-    size: (count: number, size: string) => `La corbeille locale contient ${plural(count, 'fichier', 'fichiers')} (${size}).`,
+    size: (count: number, size: string) =>
+      `La corbeille locale contient ${plural(count, 'fichier', 'fichiers')} (${size}).`,
     isEmpty: 'La corbeille locale est vide.',
     empty: 'Vider la corbeille locale',
     emptyTitle: 'Vider la corbeille locale\u00a0?',
-    emptyHint: 'Ses fichiers sont définitivement supprimés de cet ordinateur. Rien ne change sur le serveur.',
-    unconfirmed: (count: number) => `Le serveur n’a peut-être aucune copie de ${plural(count, 'fichier', 'fichiers')}, par exemple des versions que vous avez écartées lors d’un conflit.`,
+    emptyHint:
+      'Ses fichiers sont définitivement supprimés de cet ordinateur. Rien ne change sur le serveur.',
+    unconfirmed: (count: number) =>
+      `Le serveur n’a peut-être aucune copie de ${plural(count, 'fichier', 'fichiers')}, par exemple des versions que vous avez écartées lors d’un conflit.`,
   },
   patterns: {
     open: 'Modifier les motifs à ignorer',

@@ -109,12 +109,15 @@ export const decisionsText = {
   localTrash: {
     title: 'Lokale prullenbak',
     hint: 'Bestanden die de sync van deze computer verwijdert, blijven hier maximaal 30 dagen. Bij plaatsgebrek gaan de oudste eerder weg.',
-    size: (count: number, size: string) => `De lokale prullenbak bevat ${plural(count, 'bestand', 'bestanden')} (${size}).`,
+    size: (count: number, size: string) =>
+      `De lokale prullenbak bevat ${plural(count, 'bestand', 'bestanden')} (${size}).`,
     isEmpty: 'De lokale prullenbak is leeg.',
     empty: 'Lokale prullenbak legen',
     emptyTitle: 'Lokale prullenbak legen?',
-    emptyHint: 'De bestanden worden definitief van deze computer verwijderd. Op de server verandert niets.',
-    unconfirmed: (count: number) => `Van ${plural(count, 'bestand', 'bestanden')} heeft de server misschien geen kopie, zoals van versies die je bij een conflict hebt verworpen.`,
+    emptyHint:
+      'De bestanden worden definitief van deze computer verwijderd. Op de server verandert niets.',
+    unconfirmed: (count: number) =>
+      `Van ${plural(count, 'bestand', 'bestanden')} heeft de server misschien geen kopie, zoals van versies die je bij een conflict hebt verworpen.`,
   },
   patterns: {
     open: 'Negeerpatronen bewerken',
