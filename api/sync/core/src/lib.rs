@@ -60,7 +60,7 @@ pub use options::Options;
 pub use plan::{Plan, plan};
 pub use predecessors::Lineage;
 pub use questions::{Compare, Question, questions};
-pub use relocation::{DeletedFile, SentDeletion, relocated, sent_deletions};
+pub use relocation::{DeletedFile, RELOCATION_MS, SentDeletion, relocated, sent_deletions};
 pub use rename_log::RenameLog;
 pub use similarity::{Pieces, possible_successors};
 pub use slices::{Deferred, Slices, fingerprint, select};

@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 use crate::step::Step;
 use crate::tree::{Base, Local, Remote, Trees, ancestors, below, split};
 
+/// The longest move, in milliseconds.
+pub const RELOCATION_MS: i64 = 24 * 3_600_000;
 /// How far the clock of another disk may be ahead, in milliseconds.
 const CLOCK_SLACK_MS: i64 = 60_000;
 
@@ -64,8 +66,8 @@ pub fn sent_deletions(trees: &Trees, steps: &[Step], at_ms: i64) -> Vec<SentDele
 /// Returns the deletions whose items are at the new place. `look_up` returns the unsynced entry at
 /// a path there, and `has_checksum` reads a file.
 ///
-/// A copy that was made after the deletion comes from a backup, and does not count. Once one file
-/// has arrived unchanged, a newer file at the path of another is an edit of that.
+/// A copy that was made after the deletion, or long before, is a backup and does not count. Once
+/// one file has arrived unchanged, a newer file at the path of another is an edit of that.
 pub fn relocated(
     deletions: Vec<SentDeletion>,
     look_up: impl Fn(&str) -> Option<Local>,
@@ -76,7 +78,8 @@ pub fn relocated(
         for file in &deletion.files {
             let Some(Local::File(now)) = look_up(&file.path) else { continue };
             let now = now.stamp;
-            if now.inode.born / 1_000_000 > deletion.at_ms.saturating_add(CLOCK_SLACK_MS) {
+            let age_ms = deletion.at_ms.saturating_sub(now.inode.born / 1_000_000);
+            if now.inode.born != 0 && !(-CLOCK_SLACK_MS..RELOCATION_MS).contains(&age_ms) {
                 continue;
             }
             let is_unchanged = now.size == file.size
@@ -106,7 +109,7 @@ mod tests {
     use super::{DeletedFile, SentDeletion, relocated};
     use crate::tree::{Inode, Local, LocalFile, Stamp};
 
-    const DELETED_MS: i64 = 1_000_000;
+    const DELETED_MS: i64 = 1_000_000_000;
 
     /// `a` and `d/b` were deleted one by one, then `d`, and `e` with `e/c`. Each file had one byte
     /// and the time 5. `here` has the new place's files: path, content, time, and birth in ms.
@@ -159,9 +162,10 @@ mod tests {
     }
 
     #[test]
-    fn a_namesake_and_a_later_copy_undo_no_deletion() {
+    fn a_namesake_and_a_backup_undo_no_deletion() {
         check(&[("a", "y", 9, 0), ("d/other", "x", 5, 0)], "");
         check(&[("a", "x", 5, 0), ("e/c", "older", 1, 0)], "a");
         check(&[("a", "x", 5, 2 * DELETED_MS)], "");
+        check(&[("a", "x", 5, 1)], "");
     }
 }

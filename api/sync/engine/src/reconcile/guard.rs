@@ -27,9 +27,9 @@ const RECORD: &str = "deletions";
 /// The ledger's record of the folders that are the top of another disk.
 const MOUNTS_RECORD: &str = "mounts";
 /// A longer pause ends a series.
-pub(super) const PAUSE_MS: i64 = 15 * 60_000;
+const PAUSE_MS: i64 = 15 * 60_000;
 /// Whatever follows this many deletions in a series is held.
-pub(super) const FILES_MAX: usize = 100_000;
+const FILES_MAX: usize = 100_000;
 const ALREADY_SENT: &str = "some deletions reached the server before the rest was held. If they \
     were an accident too, restore those files from the trash in the web app";
 

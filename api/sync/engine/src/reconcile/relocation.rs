@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use api_sync_core::{SentDeletion, Step, Trees, relocated, sent_deletions, split};
+use api_sync_core::{RELOCATION_MS, SentDeletion, Step, Trees, relocated, sent_deletions, split};
 use node_base::{Sha256, Sha256Hasher};
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +12,6 @@ use crate::folder::adopt;
 use crate::host::Host;
 use crate::local::disk;
 use crate::reconcile::arrivals::returns;
-use crate::reconcile::guard::{FILES_MAX, PAUSE_MS};
 use crate::reconcile::pair::Pair;
 use crate::state::{State, StateError};
 use crate::transfer::chunking;
@@ -20,8 +19,10 @@ use crate::transfer::engine::Engine;
 
 /// The name of [`RecentDeletions`] among the ledger's records.
 const RECORD: &str = "sent-deletions";
+/// Beyond this many files, the oldest deletions are forgotten.
+const FILES_MAX: usize = 100_000;
 
-/// The deletions that continuous sync has sent without a long pause between them.
+/// The deletions that continuous sync has sent last, oldest first.
 #[derive(Default, Serialize, Deserialize)]
 struct RecentDeletions {
     /// The identity of the local folder in which they were made.
@@ -44,18 +45,18 @@ pub(super) fn record(
     }
     let folder = state.folder()?.unwrap_or_default();
     let mut recent: RecentDeletions = state.ledger().load(RECORD)?.unwrap_or_default();
-    let is_over = recent.items.last().is_none_or(|it| (now_ms - it.at_ms).abs() > PAUSE_MS);
-    if is_over || recent.is_found || !disk::is_same(&recent.folder, &folder) {
+    if recent.is_found || !disk::is_same(&recent.folder, &folder) {
         recent = RecentDeletions { folder, ..RecentDeletions::default() };
     }
     // A deletion that failed is planned again.
     let ids = BTreeSet::from_iter(sent.iter().map(|it| it.id.clone()));
-    recent.items.retain(|it| !ids.contains(&it.id));
+    recent.items.retain(|it| !ids.contains(&it.id) && now_ms - it.at_ms < RELOCATION_MS);
     recent.items.extend(sent);
-    let mut count = 0;
+    let mut left: usize = recent.items.iter().map(|it| it.files.len().max(1)).sum();
     recent.items.retain(|it| {
-        count += it.files.len().max(1);
-        count <= FILES_MAX
+        let fits = left <= FILES_MAX;
+        left -= it.files.len().max(1);
+        fits
     });
     // Deleting must work on a full disk.
     if let Err(error) = state.ledger().store(RECORD, &recent) {
