@@ -1,7 +1,10 @@
 //! A start from existing files.
 
+use std::collections::BTreeSet;
+
 use node_base::sha256;
 
+use super::properties::Random;
 use crate::{
     CopiedFile, ExistingCopy, Folding, ItemPlace, KnownItem, KnownVersion, ShareHistory, plan_copy,
     split,
@@ -140,4 +143,72 @@ fn new_files_get_no_new_readers() {
 #[test]
 fn a_cycle_in_the_history_ends() {
     check(&["A B/a <a restricted", "B A/b"], "a/n=2", "new a/n, a like A");
+}
+
+const FOLDERS: [&str; 5] = ["A", "B", "C", "D", "E"];
+
+/// Returns a folder and those above it, outermost first.
+fn chain(history: &ShareHistory, id: &str) -> Vec<(String, KnownItem)> {
+    let Some(item) = history.items.get(id) else { return Vec::new() };
+    let mut all = chain(history, &item.place.as_ref().expect("placed").folder);
+    all.push((id.to_owned(), item.clone()));
+    all
+}
+
+fn path_of(history: &ShareHistory, id: &str) -> String {
+    let places = chain(history, id).into_iter().filter_map(|(_, item)| item.place);
+    Vec::from_iter(places.map(|place| place.name)).join("/")
+}
+
+/// Gives a folder a random free place that is not below itself.
+fn relocate(history: &mut ShareHistory, id: &str, random: &mut Random) {
+    let folder = FOLDERS.get(random.below(8)).filter(|it| history.items.contains_key(**it));
+    let to = place(&format!("{}/{}", folder.unwrap_or(&""), random.below(7)));
+    let is_taken = history.items.values().any(|item| item.place.as_ref() == Some(&to));
+    if !is_taken && chain(history, &to.folder).iter().all(|(above, _)| above != id) {
+        let item = history.items.get_mut(id).expect("known");
+        history.former.extend(item.place.replace(to).map(|from| (from, id.to_owned())));
+    }
+}
+
+#[test]
+fn after_any_moves_only_new_files_are_sent_and_each_keeps_its_folders_restrictions() {
+    for seed in 0..500 {
+        let (mut random, mut history) = (Random(seed), ShareHistory::default());
+        for id in FOLDERS {
+            let mut lines = [format!("{id} {id}"), format!("x{id} {id}/x ={id}")];
+            lines[0] += ["", " restricted"][random.below(2)];
+            history.items.append(&mut share(&[&lines[0], &lines[1]]).items);
+            relocate(&mut history, id, &mut random);
+        }
+        let (mut copy, paths) = (ExistingCopy::default(), FOLDERS.map(|id| path_of(&history, id)));
+        for (id, path) in FOLDERS.iter().zip(&paths) {
+            copy.folders.insert(path.clone(), None);
+            copy.files.insert(format!("{path}/x"), content(id));
+            copy.files.insert(format!("{path}/new"), content("new"));
+        }
+        for _ in 0..random.below(8) {
+            relocate(&mut history, FOLDERS[random.below(5)], &mut random);
+        }
+        history.items.get_mut(FOLDERS[random.below(5)]).expect("known").is_deleted = seed % 3 == 0;
+        let plan = plan_copy(&copy, &history, "", Folding::Simple);
+        assert_eq!(plan.new, BTreeSet::from_iter(paths.iter().map(|it| format!("{it}/new"))));
+        assert_eq!(plan.identical.len() + plan.outdated.len(), FOLDERS.len(), "{seed}");
+        let restrictions = |id: &str| {
+            let restricted = chain(&history, id).into_iter().filter(|it| it.1.is_restricted);
+            BTreeSet::from_iter(restricted.map(|it| it.0))
+        };
+        for (id, path) in FOLDERS.iter().zip(&paths) {
+            let new = format!("{path}/new");
+            let to = plan.moves.get(&new).unwrap_or(&new);
+            let is_above = |above: &str| format!("{to}/").starts_with(&format!("{above}/"));
+            let live =
+                FOLDERS.iter().filter(|it| chain(&history, it).iter().all(|it| !it.1.is_deleted));
+            let above = live.filter(|it| is_above(&path_of(&history, it)));
+            let mut applied = BTreeSet::from_iter(above.flat_map(|it| restrictions(it)));
+            let origins = plan.origins.iter().filter(|(at, _)| is_above(at));
+            applied.extend(origins.flat_map(|(_, all)| all).flat_map(|ids| restrictions(&ids[0])));
+            assert!(applied.is_superset(&restrictions(id)), "{seed}: {new} {plan:?}");
+        }
+    }
 }
