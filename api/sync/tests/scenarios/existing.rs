@@ -2,14 +2,21 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use api_types::v1::error::ErrorCode;
 
 use super::{Person, Share, assert_synced, noise};
 
 fn copy_tree(from: &Path, to: &Path) {
-    assert!(Command::new("cp").arg("-aT").args([from, to]).status().expect("it runs").success());
+    fs::create_dir_all(to).expect("made");
+    for entry in fs::read_dir(from).expect("listed").map(|entry| entry.expect("listed")) {
+        let (from, to) = (entry.path(), to.join(entry.file_name()));
+        if from.is_dir() {
+            copy_tree(&from, &to);
+        } else {
+            fs::copy(from, to).expect("copied");
+        }
+    }
 }
 
 /// Fills a share with files that have their paths as content. Returns a person who syncs it, and
@@ -94,8 +101,8 @@ async fn new_files_that_cannot_follow_a_restricted_item_get_its_restrictions() {
     ["deleted/n", "left/n", "letter", "open/n"].iter().for_each(|it| laptop.write(it, b"edited"));
     laptop.sync().await;
     assert_eq!(paths(&share, "file"), "deleted/n left/n letter open/n safe/letter safe/w");
-    let restricted = ["deleted", "letter", "open"].map(|path| share.is_restricted(path));
-    assert_eq!(restricted, [true, true, false]);
+    let restricted = ["deleted", "left", "letter", "open"].map(|path| share.is_restricted(path));
+    assert_eq!(restricted, [true, true, true, false]);
 }
 
 /// C3: a restored backup is no move.

@@ -6,7 +6,6 @@ mod commands;
 mod continuous;
 mod decisions;
 mod deletions;
-#[cfg(unix)]
 mod existing;
 mod feed;
 mod file_failures;
