@@ -7,6 +7,7 @@ use api_sync_engine::folder::{
     Report, SkipCause, SyncState, TrashUsage, describe, empty_local_trash, measure_local_trash,
 };
 use api_sync_engine::host::{Host, HostConfig};
+use api_sync_engine::local::scan::is_part;
 use api_sync_engine::local::trash::Trash;
 use api_sync_engine::reconcile::pair::Pair;
 use api_sync_engine::reconcile::sync;
@@ -61,7 +62,7 @@ impl Computer {
 
     fn names(&self, top: impl AsRef<Path>) -> Vec<String> {
         let name = |path: &PathBuf| path.file_name().expect("a name").to_string_lossy().into();
-        self.files(top).iter().map(name).collect()
+        self.files(top).iter().map(name).filter(|name: &String| !is_part(name)).collect()
     }
 }
 
