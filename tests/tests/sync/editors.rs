@@ -162,11 +162,11 @@ fn a_renamed_and_saved_document_keeps_its_restrictions_and_while_sync_watches_it
     let rows = |word: &str| (1..60).map(|n| format!("{word} {n},{}\n", n * word.len())).collect();
     let [pay, menu]: [String; 2] = ["employee", "soup"].map(rows);
     for (name, text) in [("edited", format!("{pay}bonus,5\n")), ("pay", pay), ("menu", menu)] {
-        fs::write(home.join(name).with_extension("csv"), text).unwrap();
+        fs::write(home.join(name).with_extension("txt"), text).unwrap();
     }
-    for (format, is_watching) in [("xlsx", true), ("xlsx", false), ("ods", false)] {
+    for (format, is_watching) in [("docx", true), ("docx", false), ("odt", false)] {
         let mut convert = libreoffice(home);
-        convert.args(["--convert-to", format, "pay.csv", "edited.csv", "menu.csv"]);
+        convert.args(["--convert-to", format, "pay.txt", "edited.txt", "menu.txt"]);
         assert!(convert.status().unwrap().success());
         let made = home.display();
         with_team(&format!("cp {made}/pay.{format} .; echo 1 > other"), |ann, _| {
