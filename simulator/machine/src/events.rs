@@ -84,7 +84,8 @@ impl Events {
 
     /// Reports both names of an item that is about to move. A late source does not pair them.
     pub(crate) fn raise_rename(&mut self, tree: &Tree, item: ItemId, to: &Link) {
-        (self.renames, self.is_renaming) = (self.renames + 1, !self.is_late());
+        let is_paired = !self.is_late() && !tree.options.splits_renames;
+        (self.renames, self.is_renaming) = (self.renames + 1, is_paired);
         self.raise(tree, item, WatchEventKind::Removed);
         self.raise_at(tree, item, to, WatchEventKind::MovedIn);
         self.is_renaming = false;

@@ -69,6 +69,8 @@ pub struct MachineOptions {
     /// A new item gets the lowest free inode number, as on ext4.
     pub reuses_inodes: bool,
     pub lacks_birth_times: bool,
+    /// Nothing says which two events are one rename. Late events never say that.
+    pub splits_renames: bool,
     /// The granularity of file times. If it is zero, no two changes have the same time.
     pub time_step: Duration,
     /// Open files are locked, read-only items cannot be removed, and long names have 8.3 aliases.

@@ -108,6 +108,8 @@ impl Device {
         if run.sync.is_some_and(|it| it.script == Some(Script::Comparison)) {
             // The result would depend on which numbers the client's own files have taken.
             options.reuses_inodes &= !options.lacks_birth_times;
+            // A watcher pairs only the renames inside its own share.
+            options.splits_renames = true;
         }
         let device = Self {
             index,
