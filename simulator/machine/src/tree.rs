@@ -65,7 +65,7 @@ struct JournalEntry {
 }
 
 pub(crate) struct Tree {
-    options: MachineOptions,
+    pub(crate) options: MachineOptions,
     items: Vec<Item>,
     /// The changes of names that are not durable yet.
     journal: Vec<JournalEntry>,
