@@ -285,7 +285,10 @@ async fn deleting_the_originals_of_synced_copies_needs_no_confirmation() {
     for (name, folder) in names().flat_map(|it| [(it.clone(), "import"), (it, "album")]) {
         ann.write(&format!("{folder}/{name}"), name.as_bytes());
     }
+    // With this one, the originals are more than half of all files.
+    ann.write("import/again", b"photo 0");
     ann.sync().await;
+    fs::remove_file(ann.path("import/again")).expect("removed");
     for (folder, held) in [("import", 0), ("album", 22)] {
         names().for_each(|name| {
             fs::remove_file(ann.path(&format!("{folder}/{name}"))).expect("removed")
@@ -299,16 +302,18 @@ async fn deleting_the_originals_of_synced_copies_needs_no_confirmation() {
 async fn a_held_deletion_includes_its_files_that_have_a_copy_but_not_later_ones() {
     let share = Share::new().await;
     let ann = Person::new(&share);
-    let folders = [("trip", 0..32), ("best", 0..10), ("import", 40..62), ("album", 40..62)];
+    let folders = [("trip", 0..46), ("best", 0..2), ("import", 100..122), ("album", 100..102)];
     for (folder, numbers) in folders.clone() {
-        numbers.for_each(|it| ann.write(&format!("{folder}/{it}"), it.to_string().as_bytes()));
+        // Each import is a copy of one of the album's two files.
+        let content = |number: u32| if number < 100 { number } else { 100 + number % 2 };
+        numbers.for_each(|it| ann.write(&format!("{folder}/{it}"), &content(it).to_le_bytes()));
     }
     ann.sync().await;
-    for ((folder, numbers), on_server) in [(folders[0].clone(), 86), (folders[2].clone(), 64)] {
+    for ((folder, numbers), on_server) in [(folders[0].clone(), 72), (folders[2].clone(), 50)] {
         numbers.for_each(|it| fs::remove_file(ann.path(&format!("{folder}/{it}"))).expect("gone"));
         for _ in 0..2 {
             let (_, outcome) = ann.sync_with(|_| ()).await;
-            assert_eq!((outcome.held.files, share.list("file").len()), (32, on_server), "{folder}");
+            assert_eq!((outcome.held.files, share.list("file").len()), (46, on_server), "{folder}");
         }
     }
 }

@@ -108,19 +108,21 @@ async fn its_rename_waits_and_its_saves_do_not() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn its_move_and_its_deletion_wait_and_a_save_keeps_its_id() {
-    for to in [Some("moved.docx"), None] {
+    for (to, deleted) in [(Some("moved.docx"), ""), (None, DOCUMENT), (None, "plans")] {
         let (share, ann) = scene(LOCKS[1]).await;
         let id = share.find(DOCUMENT);
         match to {
             Some(to) => share.rename(DOCUMENT, to),
-            None => share.delete("plans"),
+            None => share.delete(deleted),
         }
         assert!(reason(&ann).await.is_some() && ann.path(DOCUMENT).exists());
         save(&ann, b"by ann");
         reason(&ann).await;
         close(&ann, &share, LOCKS[1]).await;
         let path = to.unwrap_or(DOCUMENT);
-        assert_eq!((share.find(path), &share.files()[path][..]), (id, &b"by ann"[..]));
+        assert_eq!(share.files()[path], b"by ann");
+        // A deleted folder stays whole in the trash.
+        assert_eq!(share.find(path) == id, deleted != "plans");
     }
 }
 
