@@ -142,9 +142,11 @@ impl History {
         };
         let vanished = Vec::from_iter(new.iter().filter(is_lost).cloned());
         if !vanished.is_empty() {
-            let among = (vanished.as_slice(), &self.restrictions);
-            let found = Box::pin(successors::find((engine, pair, state), round, options, among));
-            found.await?.into_iter().for_each(|departure| self.add(departure, Vec::new()));
+            let disk = |path: &str| pair.root.join(round.scan.on_disk(path));
+            let (place, is_restricted) =
+                ((&round.trees, options, disk), |id: &str| self.restrictions.contains(id));
+            let found = Box::pin(successors::find(engine, place, &vanished, is_restricted)).await?;
+            found.into_iter().for_each(|(_, departure)| self.add(departure, Vec::new()));
         }
         for departure in new {
             let (item, is_file) = (departure.base.id(), !departure.base.is_folder());

@@ -4,13 +4,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use api_client::CallError;
-use api_sync_core::{Base, Departure, Options, Pieces, possible_successors};
+use api_sync_core::{Base, Departure, Options, Pieces, Trees, possible_successors};
 
-use crate::failure::{Failure, item_status};
-use crate::reconcile::pair::Pair;
-use crate::reconcile::round::Round;
-use crate::remote::restrictions::Restrictions;
-use crate::state::State;
+use crate::failure::item_status;
 use crate::transfer::chunking;
 use crate::transfer::engine::Engine;
 
@@ -22,59 +18,54 @@ const NEW_MAX: usize = 1_000;
 /// The most bytes of new files whose pieces are in memory.
 const NEW_BYTES_MAX: u64 = 128 << 20;
 
-/// Returns a record for each new file that has most of the content of one of `vanished`.
+/// Returns each new file that has most of the content of one of `vanished`, with a record of that.
+/// `disk` converts a path of the trees.
 pub(super) async fn find(
-    (engine, pair, state): (&Engine, &Pair, &State),
-    round: &Round,
-    options: &Options,
-    (vanished, restrictions): (&[Departure], &Restrictions),
-) -> Result<Vec<Departure>, Failure> {
-    let candidates =
-        possible_successors(&round.trees, options, vanished, |id| restrictions.contains(id));
+    engine: &Engine,
+    (trees, options, disk): (&Trees, &Options, impl Fn(&str) -> PathBuf),
+    vanished: &[Departure],
+    is_restricted: impl Fn(&str) -> bool,
+) -> Result<Vec<(String, Departure)>, CallError> {
+    let candidates = possible_successors(trees, options, vanished, is_restricted);
     let candidates = Vec::from_iter(candidates.take(VANISHED_MAX));
     let (mut read, mut room, mut found) = (BTreeMap::new(), NEW_BYTES_MAX, Vec::new());
     for (departure, paths) in candidates {
         let Base::File(was) = &departure.base else { continue };
         let by_chunks = was.stamp.size > READ_BYTES_MAX as u64 / 2;
-        let mut old = Pieces::default();
-        if by_chunks {
-            let chunks = state.chunks(&departure.path)?.into_iter().flatten();
-            chunks.for_each(|chunk| old.add(&chunk.hash.0, chunk.size as usize));
-        } else {
-            let content = Box::pin(download(engine, &was.id)).await?;
-            old = engine.world.blocking(move || Pieces::of(&content)).await;
-        }
+        let old = match Box::pin(read_remote(engine, &was.id, by_chunks)).await {
+            Err(error) if matches!(item_status(&error), Some(403 | 404 | 410 | 500)) => continue,
+            old => old?,
+        };
         for path in paths {
-            let (local, key) = (&round.trees.local[path], (path, by_chunks));
+            let key = (path, by_chunks);
             if !read.contains_key(&key) && read.len() < NEW_MAX && room > 0 {
-                let disk = pair.root.join(round.scan.on_disk(path));
-                let (pieces, bytes) = read_local(engine, disk, by_chunks).await;
+                let (pieces, bytes) = read_local(engine, disk(path), by_chunks).await;
                 room = room.saturating_sub(bytes);
                 read.insert(key, pieces);
             }
             if read.get(&key).is_some_and(|new| old.resembles(new)) {
-                found.push(departure.clone().held_by(local));
+                found.push((path.to_owned(), departure.clone().held_by(&trees.local[path])));
             }
         }
     }
     Ok(found)
 }
 
-/// Returns the start of a file on the server, or nothing if that file is refused.
-async fn download(engine: &Engine, id: &str) -> Result<Vec<u8>, CallError> {
-    let mut download = match engine.client.content(id, None).await {
-        Err(error) if matches!(item_status(&error), Some(403 | 404 | 410 | 500)) => {
-            return Ok(Vec::new());
+async fn read_remote(engine: &Engine, id: &str, by_chunks: bool) -> Result<Pieces, CallError> {
+    if by_chunks {
+        let mut pieces = Pieces::default();
+        for chunk in engine.client.manifest(id, None).await?.chunks {
+            pieces.add(&chunk.sha256.0.0, chunk.size as usize);
         }
-        download => download?,
-    };
-    let mut content = Vec::new();
+        return Ok(pieces);
+    }
+    let (mut download, mut content) = (engine.client.content(id, None).await?, Vec::new());
     while content.len() < READ_BYTES_MAX
         && let Some(bytes) = download.next().await?
     {
         content.extend_from_slice(&bytes);
     }
-    Ok(content)
+    Ok(engine.world.blocking(move || Pieces::of(&content)).await)
 }
 
 /// Also returns how many bytes were read at once. A file that cannot be read has no pieces, and

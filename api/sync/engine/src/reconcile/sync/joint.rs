@@ -138,7 +138,8 @@ impl Run<'_> {
         if !tree::is_consistent(&members)? || restore_returned(&mut members, decisions).await? {
             return Ok(Next::Pass);
         }
-        let tree = JointTree::of(members).await?;
+        let mut tree = JointTree::of(members).await?;
+        Box::pin(tree.trace_content(&mut decisions.compared)).await?;
         let review = Box::pin(tree.advance(&mut self.questions, decisions)).await?;
         Ok(review.map_or(Next::Pass, Next::End))
     }

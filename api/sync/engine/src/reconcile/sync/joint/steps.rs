@@ -33,6 +33,8 @@ pub(super) struct Decisions {
     pub(super) suspects: Suspects,
     /// They were looked for in the server's trash.
     pub(super) restored: BTreeSet<String>,
+    /// They have vanished, and were compared with the new files.
+    pub(super) compared: BTreeSet<String>,
     /// They are moved back on the disk.
     undone: BTreeSet<String>,
     /// They are not moved, so one folder uploads them and the other deletes them afterwards.

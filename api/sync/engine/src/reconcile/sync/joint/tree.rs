@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use api_language::Message;
 use api_sync_core::{
-    Base, CarriedChange, Crossing, Inode, Local, Options, Remote, Trees, carried_changes, join,
-    possible_copies, split, split_mount,
+    Base, CarriedChange, Cause, Crossing, Inode, Local, Options, Remote, Trees, carried_changes,
+    departures, join, possible_copies, split, split_mount,
 };
 
 use crate::failure::Failure;
@@ -22,6 +22,7 @@ use crate::reconcile::left_behind;
 use crate::reconcile::questions::saved_since;
 use crate::reconcile::restore;
 use crate::reconcile::round::Round;
+use crate::reconcile::successors;
 use crate::reconcile::sync::Run;
 use crate::state::StateError;
 
@@ -208,6 +209,37 @@ impl<'a> JointTree<'a> {
             }
         }
         Ok(has_restored)
+    }
+
+    /// Lets a new file get the restrictions of one that vanished from another member, if it has
+    /// most of its content. `compared` has the ids that an earlier pass has looked at.
+    pub(super) async fn trace_content(
+        &mut self,
+        compared: &mut BTreeSet<String>,
+    ) -> Result<(), Failure> {
+        let Member { run, options, .. } = &self.members[0];
+        let is_restricted =
+            |id: &str| self.members.iter().any(|it| it.run.history.restrictions.contains(id));
+        let mut vanished = departures(&self.trees, options);
+        vanished.retain(|it| {
+            it.cause == Cause::Missing
+                && it.ids().any(is_restricted)
+                && compared.insert(it.base.id().to_owned())
+        });
+        let place = (&self.trees, options, |path: &str| self.disk(path));
+        let found = Box::pin(successors::find(run.engine, place, &vanished, is_restricted)).await?;
+        let found = Vec::from_iter(found.into_iter().map(|(path, departure)| {
+            let sources = departure.ids().filter(|id| is_restricted(id)).map(str::to_owned);
+            (locate(&path).0, Vec::from_iter(sources), departure)
+        }));
+        for (at, sources, mut departure) in found {
+            let Run { history, state, .. } = &mut self.members[at].run;
+            departure.path = locate(&departure.path).1.to_owned();
+            sources.iter().for_each(|id| history.restrictions.assume(id));
+            history.add(departure, Vec::new());
+            state.write(&history.take_edits())?;
+        }
+        Ok(())
     }
 
     /// Records the folders that the steps move, and the deleted items that the user has dragged.
