@@ -261,6 +261,8 @@ fn files_after(steps: &[&str]) -> String {
     for &step in steps {
         if step == "lose" {
             shell(&setup, "rm -r .local/state/scaidrive; touch d/b/new");
+        } else if step == "lose the filter file" {
+            shell(&setup, "rm d/.scaidrive-filters.*");
         } else {
             setup
                 .client
@@ -285,14 +287,16 @@ fn a_second_sync_does_not_get_the_excludes_of_the_first() {
     assert_eq!(files_after(&["d Team --exclude=x", "lose", "d/a Other"]), "x y");
 }
 
-/// Linux limits an attribute to 64 KiB.
+/// Linux limits an attribute to 64 KiB, so these filters are in a file.
 #[cfg(target_os = "linux")]
 #[test]
 fn lost_filters_exclude_everything_until_others_are_given() {
     let long = Vec::from_iter((0..330).map(|number| format!("--exclude=/{number:0200}"))).join(" ");
     let other = format!("d Other --exclude=x {long}");
-    assert_eq!(files_after(&[&other, "lose", "d Other"]), "a/y");
-    assert_eq!(files_after(&[&other, "lose", "d Other", "d Other --exclude=x"]), "a/y b/new");
+    assert_eq!(files_after(&[&other, "lose", "d Other"]), "a/y b/new");
+    let lost = [other.as_str(), "lose", "lose the filter file", "d Other", "d Other --exclude=x"];
+    assert_eq!(files_after(&lost[..4]), "a/y");
+    assert_eq!(files_after(&lost), "a/y b/new");
 }
 
 #[test]
