@@ -146,7 +146,7 @@ impl History {
             let (place, is_restricted) =
                 ((&round.trees, options, disk), |id: &str| self.restrictions.contains(id));
             let found = Box::pin(successors::find(engine, place, &vanished, is_restricted)).await?;
-            found.into_iter().for_each(|(_, departure)| self.add(departure, Vec::new()));
+            found.into_iter().for_each(|departure| self.add(departure, Vec::new()));
         }
         for departure in new {
             let (item, is_file) = (departure.base.id(), !departure.base.is_folder());

@@ -18,14 +18,14 @@ const NEW_MAX: usize = 1_000;
 /// The most bytes of new files whose pieces are in memory.
 const NEW_BYTES_MAX: u64 = 128 << 20;
 
-/// Returns each new file that has most of the content of one of `vanished`, with a record of that.
+/// Returns a record for each new file that has most of the content of one of `vanished`.
 /// `disk` converts a path of the trees.
 pub(super) async fn find(
     engine: &Engine,
     (trees, options, disk): (&Trees, &Options, impl Fn(&str) -> PathBuf),
     vanished: &[Departure],
     is_restricted: impl Fn(&str) -> bool,
-) -> Result<Vec<(String, Departure)>, CallError> {
+) -> Result<Vec<Departure>, CallError> {
     let candidates = possible_successors(trees, options, vanished, is_restricted);
     let candidates = Vec::from_iter(candidates.take(VANISHED_MAX));
     let (mut read, mut room, mut found) = (BTreeMap::new(), NEW_BYTES_MAX, Vec::new());
@@ -44,7 +44,7 @@ pub(super) async fn find(
                 read.insert(key, pieces);
             }
             if read.get(&key).is_some_and(|new| old.resembles(new)) {
-                found.push((path.to_owned(), departure.clone().held_by(&trees.local[path])));
+                found.push(departure.clone().held_by(&trees.local[path]));
             }
         }
     }

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use api_language::Message;
 use api_sync_core::{
-    Base, CarriedChange, Cause, Crossing, Inode, Local, Options, Remote, Trees, carried_changes,
-    departures, join, possible_copies, split, split_mount,
+    Base, CarriedChange, Cause, Crossing, Departure, Inode, Local, Options, Remote, Trees,
+    carried_changes, departures, join, possible_copies, split, split_mount,
 };
 
 use crate::failure::Failure;
@@ -228,16 +228,16 @@ impl<'a> JointTree<'a> {
         });
         let place = (&self.trees, options, |path: &str| self.disk(path));
         let found = Box::pin(successors::find(run.engine, place, &vanished, is_restricted)).await?;
-        let found = Vec::from_iter(found.into_iter().map(|(path, departure)| {
-            let sources = departure.ids().filter(|id| is_restricted(id)).map(str::to_owned);
-            (locate(&path).0, Vec::from_iter(sources), departure)
-        }));
-        for (at, sources, mut departure) in found {
-            let Run { history, state, .. } = &mut self.members[at].run;
-            departure.path = locate(&departure.path).1.to_owned();
-            sources.iter().for_each(|id| history.restrictions.assume(id));
-            history.add(departure, Vec::new());
-            state.write(&history.take_edits())?;
+        let ids = found.iter().flat_map(Departure::ids).filter(|id| is_restricted(id));
+        let sources = BTreeSet::from_iter(ids);
+        // A move of the new file's folder may still take it to any member.
+        for Member { run, .. } in self.members.iter_mut().filter(|_| !found.is_empty()) {
+            sources.iter().for_each(|id| run.history.restrictions.assume(id));
+            for departure in &found {
+                let path = locate(&departure.path).1.to_owned();
+                run.history.add(Departure { path, ..departure.clone() }, Vec::new());
+            }
+            run.state.write(&run.history.take_edits())?;
         }
         Ok(())
     }
