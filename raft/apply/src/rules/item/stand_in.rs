@@ -51,7 +51,7 @@ fn chain_of(txn: &Txn<'_>, id: ItemId) -> Result<Chain, Abort> {
     Ok(chain.ok_or(TableError::Invariant("a listed item is missing"))?)
 }
 
-/// Returns whether `other` stands in for `restored`, and nobody has given it permissions, links or
+/// Returns whether `other` stands in for `restored`, and no user has given it permissions, links or
 /// attributes of its own. Those would be lost.
 fn is_replaceable(txn: &Txn<'_>, other: ItemId, restored: ItemId) -> Result<bool, Abort> {
     let (tables, (tenant, _)) = (txn.reader(), txn.author()?);
