@@ -1,4 +1,4 @@
-//! Checks that a disk which numbers its items anew at each mount changes nothing on the server.
+//! Checks that a disk which numbers its items again at each mount changes nothing on the server.
 
 use node_base::Duration;
 

@@ -3,7 +3,7 @@
 //! The evidence is used in order of strength: the steps of a save, the inode with its birth time,
 //! equal content, the children of a folder, and the position. It must be strong, because an item's
 //! external links serve whatever takes its identity. Inodes are no evidence on a disk that has
-//! numbered its items anew.
+//! numbered its items again.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -91,7 +91,7 @@ pub(crate) struct Matching<'a> {
     policy: names::Folding,
     /// If two spellings of a name can exist side by side here: when the previous scan began.
     spellings_since: Option<i64>,
-    /// The disk has numbered its items anew.
+    /// The disk has numbered its items again.
     is_renumbered: bool,
     /// Local path to base path, except for entries that kept both path and inode.
     found: BTreeMap<&'a str, &'a str>,

@@ -1,4 +1,4 @@
-//! Notices that a disk has numbered its items anew, as exFAT and sshfs do at each mount.
+//! Notices that a disk has numbered its items again, as exFAT and sshfs do at each mount.
 //!
 //! An item's old number may then be another item's. The proof is a file that has another number,
 //! although its path, size, times and content are unchanged.

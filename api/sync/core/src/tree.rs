@@ -170,7 +170,7 @@ pub struct Trees {
     pub waiting: BTreeSet<String>,
     /// Ids whose local move wins even if the server has moved them too.
     pub insisted: BTreeSet<String>,
-    /// The local side is known never to number its items anew.
+    /// The local side is known never to number its items again.
     pub keeps_numbers: bool,
 }
 
