@@ -238,13 +238,11 @@ function ShareList(props: AddFoldersProps & { shares: Share[] }) {
     async mutationFn(shares: Share[]) {
       onStart?.();
       const checked = shares.filter((it) => choiceOf(it).isChecked);
-      const accept = checked
-        .filter(isInside)
-        .map((it) => ({
-          id: it.id,
-          excluded: choiceOf(it).excluded,
-          use_existing: usesExisting(it),
-        }));
+      const accept = checked.filter(isInside).map((it) => ({
+        id: it.id,
+        excluded: choiceOf(it).excluded,
+        use_existing: usesExisting(it),
+      }));
       const decline = shares.filter((it) => !checked.includes(it)).map(({ id }) => id);
       if (mode === 'setup') await change('PUT', '/account-folder', { path: root, accept, decline });
       else if (accept.length > 0) await change('POST', '/account-folder/shares', { accept });

@@ -13,10 +13,10 @@ export const accountFolderText = {
     use: (path: string) => `Utiliser les fichiers de ${path}`,
     unused: 'Ils restent tels quels. Un dossier distinct est créé.',
     identical: (count: number) =>
-      `Identiques, non transférés à nouveau : ${plural(count, 'fichier', 'fichiers')}`,
+      `Identiques, non transférés à nouveau\u00a0: ${plural(count, 'fichier', 'fichiers')}`,
     outdated: (count: number) =>
-      `Obsolètes, placés dans la corbeille locale : ${plural(count, 'fichier', 'fichiers')}`,
-    added: (count: number) => `Nouveaux, envoyés : ${plural(count, 'fichier', 'fichiers')}`,
+      `Obsolètes, placés dans la corbeille locale\u00a0: ${plural(count, 'fichier', 'fichiers')}`,
+    added: (count: number) => `Nouveaux, envoyés\u00a0: ${plural(count, 'fichier', 'fichiers')}`,
     addedShared: (count: number) =>
       'Nouveaux, envoyés et visibles des autres membres du dossier d’équipe : ' +
       plural(count, 'fichier', 'fichiers'),
