@@ -337,7 +337,7 @@ fn edits_in_a_folder_that_was_deleted_on_the_server_stay_hidden_from_a_denied_me
     ann.run(&words("sync work Team --once"));
 
     assert_eq!(bob.run(&words("ls Team:/hr")).output, "");
-    assert_eq!(ann.json(&words("stat Team:/hr/pay/list"))["id"], list);
+    assert_ne!(ann.json(&words("stat Team:/hr/pay/list"))["id"], list, "it stays in the trash");
     prints(&ann, "cat Team:/hr/pay/list", "edited");
     prints(&ann, "cat Team:/hr/pay/new", "added");
     for path in ["hr/old", "hr/pay/old"] {
