@@ -230,6 +230,17 @@ impl Client {
         self.send_restore(kind, call, &key).await
     }
 
+    /// Like [`Client::restore_unless_left_behind`], for a file that the caller has edited. If
+    /// another user deleted it, its links are disabled.
+    ///
+    /// # Errors
+    /// As that method.
+    pub async fn restore_for_edit(&self, id: &str) -> Result<Item, CallError> {
+        let call = Call::post(&["trash", singular(ItemType::File), id, "restore"]);
+        let call = call.query(&[("unless_left_behind", "true"), ("for_edit", "true")]);
+        self.send_restore(ItemType::File, call, &format!("{:032x}", self.0.machine.random())).await
+    }
+
     async fn send_restore(&self, kind: ItemType, call: Call, key: &str) -> Result<Item, CallError> {
         let call = call.unkeyed().header("idempotency-key", key.to_owned());
         match kind {

@@ -335,3 +335,5 @@ pub const HIDDEN_GUEST_ADDRESSES: u32 = 7;
 pub const REPEATED_RCLONE_UPDATES: u32 = 7;
 /// A restored folder is merged with the one that a sync client created in its place.
 pub const FOLDER_STAND_INS: u32 = 7;
+/// A file that sync restores for an edit returns without its links, if another user deleted it.
+pub const EDITED_RESTORES: u32 = 7;

@@ -65,3 +65,24 @@ fn a_move_to_another_disk_trashes_few_files_and_they_return_as_themselves() {
         assert_eq!(tree[Path::new("b/2")], Some(tests::tree::digest(b"edit\n")));
     });
 }
+
+#[test]
+fn an_edit_revives_the_links_of_a_deleted_file_only_if_its_author_deleted_that() {
+    with_team("echo 1 > theirs; echo 2 > own", |ann, bob| {
+        let ids = ["theirs", "own"].map(|name| ann.id(&format!("Team:/{name}")));
+        for (name, user) in [("theirs", bob), ("own", &*ann)] {
+            let remote = format!("Team:/{name}");
+            ann.device.client.run(&["link", "create", &remote]);
+            user.device.client.run(&["rm", &remote]);
+        }
+        ann.shell("echo edit > theirs; echo edit > own");
+        ann.sync(&[]);
+        ann.assert_files("own=edit theirs=edit");
+        let links = ann.device.client.json(&["link", "list"]);
+        let status = ids.map(|id| {
+            let mut all = links.as_array().unwrap().iter();
+            all.find(|link| link["resource_id"] == id).unwrap()["status"].clone()
+        });
+        assert_eq!(status, ["disabled", "active"]);
+    });
+}

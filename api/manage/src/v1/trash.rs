@@ -89,6 +89,9 @@ async fn list(
 struct RestoreItemQuery {
     /// Fails with 412 if the item stayed behind in the trash when its folder moved.
     unless_left_behind: Option<bool>,
+    /// For a file that the caller has edited without knowing of its deletion. If another user
+    /// deleted it, its links are disabled. It implies `unless_left_behind`.
+    for_edit: Option<bool>,
 }
 
 /// Restore an item from the trash
@@ -109,8 +112,9 @@ async fn restore(
     Query(query): Query<RestoreItemQuery>,
 ) -> Result<Tagged<Json<Seen<Item>>>, ApiError> {
     let (files, target) = (state.ops.files(&call), item_id(&kind, &text)?);
-    let view = if query.unless_left_behind == Some(true) {
-        files.restore_unless_left_behind(target).await?
+    let is_for_edit = query.for_edit == Some(true);
+    let view = if is_for_edit || query.unless_left_behind == Some(true) {
+        files.restore_unless_left_behind(target, is_for_edit).await?
     } else {
         files.restore(target).await?
     };

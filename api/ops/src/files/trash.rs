@@ -1,8 +1,8 @@
 //! Deleting, restoring and purging.
 
-use node_base::ShareId;
+use node_base::{ShareId, feature};
 use raft_meta::command::SubtreeOperation;
-use raft_meta::command::item::{PrepareRecovery, Restore};
+use raft_meta::command::item::{PrepareRecovery, Restore, RestoreEdited};
 use raft_meta::outcome::{ItemView, ResourceKind};
 use raft_meta::query::page::Page;
 use raft_meta::table::item::{ItemId, ItemState, Items};
@@ -36,7 +36,12 @@ impl Files<'_> {
     }
 
     /// Like [`Self::restore`], but a precondition fails if a moved folder has left the item behind.
-    pub async fn restore_unless_left_behind(&self, item: ItemId) -> Result<ItemView, OpError> {
+    /// With `is_for_edit`, a file that another user deleted returns with its links disabled.
+    pub async fn restore_unless_left_behind(
+        &self,
+        item: ItemId,
+        is_for_edit: bool,
+    ) -> Result<ItemView, OpError> {
         let work = async move {
             let revision = self.ops.query(self.call, move |tables, viewer| {
                 Ok(query::trash::revision_unless_left_behind(tables, viewer.tenant(), item)?)
@@ -48,6 +53,11 @@ impl Files<'_> {
                 revisions.retain(|it| expected.contains(it));
             }
             let call = Call { if_revision: Some(revisions), ..self.call.clone() };
+            if let (true, ItemId::File(file)) = (is_for_edit, item)
+                && self.ops.read_local(query::level::active).await? >= feature::EDITED_RESTORES
+            {
+                return self.ops.propose(&call, RestoreEdited { file }).await;
+            }
             let files = self.ops.files(&call);
             Box::pin(files.restore_in_steps(item)).await
         };

@@ -180,7 +180,7 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
 }
 
 fn link_disabled_subject(language: Language) -> &'static str {
-    language.tr("A link to {item} was disabled, because the item is now restricted")
+    language.tr("A link to {item} was disabled, because the item was restricted or deleted")
 }
 
 fn unchecked_subject(language: Language) -> &'static str {

@@ -142,7 +142,7 @@ fn title(entry: &DetailedNotice, language: Language) -> String {
             None => language.tr("Malware was found in a file that you uploaded"),
         },
         NoticeType::Changed if entry.is_link_disabled => {
-            language.tr("A link to {item} was disabled, because the item is now restricted")
+            language.tr("A link to {item} was disabled, because the item was restricted or deleted")
         }
         NoticeType::Changed if entry.has_unchecked_files => {
             language.tr("Unchecked files in {item} wait for your confirmation")

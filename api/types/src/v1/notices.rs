@@ -144,8 +144,8 @@ pub struct DetailedNotice {
     /// `message` says so in English. `resource_name` is null if the caller cannot read the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub infected: Option<InfectedNotice>,
-    /// A link to the resource was disabled, because the resource was restricted or moved into a
-    /// restricted folder. The type is `changed` then.
+    /// A link to the resource was disabled, because the resource was restricted, moved into a
+    /// restricted folder, or restored by sync after its deletion. The type is `changed` then.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_link_disabled: bool,
     /// An outsider was refused a file at or below the resource, which the content rules could not

@@ -66,6 +66,11 @@ commands! {
         PrepareRecovery { item: ItemId, rows: u32 } -> u32, feature_level 5, by User,
             escalates_to Nothing, tenant_alive ViaCaller, guests IfPermitted,
             scoped_tokens Refused;
+        /// Like `Restore`, for a file that the caller has edited without knowing of its deletion.
+        /// If another user deleted it, its links are disabled.
+        RestoreEdited { file: FileId } -> ItemView, feature_level 7, by User,
+            escalates_to Nothing, tenant_alive ViaCaller, guests IfPermitted,
+            scoped_tokens IfPermitted;
     }
 }
 

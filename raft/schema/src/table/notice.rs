@@ -131,8 +131,8 @@ pub enum NoticeKind {
         signature: String,
         version: u32,
     },
-    /// A restriction has disabled this link. The recipient created the link or made the
-    /// restriction. Needs `feature::ENCLOSED_LINKS`.
+    /// A restriction or a restore has disabled this link. The recipient created the link or made
+    /// that change. Needs `feature::ENCLOSED_LINKS`.
     LinkDisabled {
         link: LinkId,
     },

@@ -141,7 +141,7 @@ fn describe(entry: &DetailedNotice) -> String {
         }
         NoticeType::Changed if infected.is_some() => format!("Malware was found in \"{item}\""),
         NoticeType::Changed if entry.is_link_disabled => {
-            format!("A link to \"{item}\" was disabled, because the item is now restricted")
+            format!("A link to \"{item}\" was disabled, because the item was restricted or deleted")
         }
         NoticeType::Changed if entry.has_unchecked_files => {
             format!("Unchecked files in \"{item}\" wait for you: scaidrive link unchecked")

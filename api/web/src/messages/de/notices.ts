@@ -22,7 +22,7 @@ export const noticesText = {
   sharedPersonal: (who: string) => `${who} hat die eigenen Dateien mit Ihnen geteilt`,
   commented: (who: string, name: string) => `${who} hat „${name}“ kommentiert`,
   linkDisabled: (name: string) =>
-    `Ein Link zu „${name}“ wurde deaktiviert, weil das Element jetzt eingeschränkt ist`,
+    `Ein Link zu „${name}“ wurde deaktiviert, weil das Element eingeschränkt oder gelöscht wurde`,
   uncheckedFiles: (name: string) => `Ungeprüfte Dateien in „${name}“ warten auf Ihre Bestätigung`,
   undelivered: (address: string, name: string) =>
     `Die E-Mail an ${address} zu „${name}“ wurde nicht zugestellt`,

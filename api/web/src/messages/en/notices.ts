@@ -21,7 +21,7 @@ export const noticesText = {
   sharedPersonal: (who: string) => `${who} shared their personal files with you`,
   commented: (who: string, name: string) => `${who} commented on “${name}”`,
   linkDisabled: (name: string) =>
-    `A link to “${name}” was disabled, because the item is now restricted`,
+    `A link to “${name}” was disabled, because the item was restricted or deleted`,
   uncheckedFiles: (name: string) => `Unchecked files in “${name}” wait for your confirmation`,
   undelivered: (address: string, name: string) =>
     `The e-mail to ${address} about “${name}” was not delivered`,

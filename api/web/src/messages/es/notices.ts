@@ -22,7 +22,7 @@ export const noticesText = {
   sharedPersonal: (who: string) => `${who} ha compartido sus archivos personales contigo`,
   commented: (who: string, name: string) => `${who} ha comentado en «${name}»`,
   linkDisabled: (name: string) =>
-    `Se desactivó un enlace a «${name}» porque el elemento ahora está restringido`,
+    `Se desactivó un enlace a «${name}» porque el elemento se restringió o se eliminó`,
   uncheckedFiles: (name: string) =>
     `Hay archivos sin comprobar en «${name}» que esperan tu confirmación`,
   undelivered: (address: string, name: string) =>

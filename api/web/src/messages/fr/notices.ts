@@ -22,7 +22,7 @@ export const noticesText = {
   sharedPersonal: (who: string) => `${who} a partagé ses fichiers personnels avec vous`,
   commented: (who: string, name: string) => `${who} a commenté «\u00a0${name}\u00a0»`,
   linkDisabled: (name: string) =>
-    `Un lien vers «\u00a0${name}\u00a0» a été désactivé, car l’élément est désormais restreint`,
+    `Un lien vers «\u00a0${name}\u00a0» a été désactivé, car l’élément a été restreint ou supprimé`,
   uncheckedFiles: (name: string) =>
     `Des fichiers non vérifiés dans «\u00a0${name}\u00a0» attendent votre confirmation`,
   undelivered: (address: string, name: string) =>

@@ -22,7 +22,7 @@ export const noticesText = {
   sharedPersonal: (who: string) => `${who} heeft de eigen bestanden met je gedeeld`,
   commented: (who: string, name: string) => `${who} heeft een opmerking geplaatst bij ‘${name}’`,
   linkDisabled: (name: string) =>
-    `Een link naar ‘${name}’ is uitgeschakeld, omdat het item nu beperkt is`,
+    `Een link naar ‘${name}’ is uitgeschakeld, omdat het item is beperkt of verwijderd`,
   uncheckedFiles: (name: string) =>
     `Niet-gecontroleerde bestanden in ‘${name}’ wachten op je bevestiging`,
   undelivered: (address: string, name: string) =>

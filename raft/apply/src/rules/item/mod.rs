@@ -61,6 +61,9 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &ItemCommand) -> Result<CommandOut
         }
         ItemCommand::Delete { item } => trash::delete(txn, *item).map(|()| CommandOutput::Done),
         ItemCommand::Restore { item } => trash::restore(txn, *item).map(CommandOutput::Item),
+        ItemCommand::RestoreEdited { file } => {
+            trash::restore_edited(txn, ItemId::File(*file)).map(CommandOutput::Item)
+        }
         ItemCommand::Purge { item } => {
             purge::item(txn, *item, subtree::Descendants::Check).map(|()| CommandOutput::Done)
         }

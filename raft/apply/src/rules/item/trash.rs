@@ -21,7 +21,7 @@ use super::tree::{
 };
 use crate::rules::feed::{self, Draft};
 use crate::rules::permission::{self, AclOf};
-use crate::rules::{Abort, Txn, authorize, connector, history, second_stage};
+use crate::rules::{Abort, Txn, authorize, connector, history, link, second_stage};
 
 const NAME_ATTEMPTS_MAX: u32 = 1_000;
 
@@ -108,6 +108,17 @@ pub(crate) fn deletion(
         && !contents(tables, tenant, item.share, folder_of(id), 0)?.is_empty()
         && acls_below(tables, tenant, item.share, id)?.is_none_or(|below| !below.is_empty());
     Ok(draft)
+}
+
+/// The user who deleted the file expects its links to serve nothing, and least of all new content.
+pub(crate) fn restore_edited(txn: &mut Txn<'_>, id: ItemId) -> Result<ItemView, Abort> {
+    let (tenant, user) = txn.author()?;
+    let state = table::get::<Items>(txn.reader(), &(tenant, id))?.map(|item| item.state);
+    let view = restore(txn, id)?;
+    if matches!(state, Some(ItemState::Trashed(trashed)) if trashed.by != user) {
+        link::enclosed::on_return(txn, Target::Item(id))?;
+    }
+    Ok(view)
 }
 
 /// Restores an item to its folder or, if that is gone or trashed, to the share's root. Idempotent.

@@ -1,5 +1,6 @@
 //! Disables the links that a restriction encloses: those on an item that is restricted or moves
 //! into a restricted folder, and those below it. A user keeps one by enabling it again.
+//! The same holds for the links of a file that returns from the trash without being asked for.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,6 +53,20 @@ pub(crate) fn on_restriction(
     target: Target,
     covers_contents: bool,
 ) -> Result<(), Abort> {
+    disable_all(txn, target, covers_contents, "restriction")
+}
+
+/// Disables the links on a file that sync has restored.
+pub(crate) fn on_return(txn: &mut Txn<'_>, target: Target) -> Result<(), Abort> {
+    disable_all(txn, target, false, "deletion")
+}
+
+fn disable_all(
+    txn: &mut Txn<'_>,
+    target: Target,
+    covers_contents: bool,
+    cause: &str,
+) -> Result<(), Abort> {
     let (Some(tenant), Target::Item(_)) = (affected_tenant(txn)?, target) else { return Ok(()) };
     let mut notices = BTreeMap::new();
     for id in query::within(txn.reader(), tenant, target)? {
@@ -63,7 +78,7 @@ pub(crate) fn on_restriction(
             && !link.settings.disabled
             && link.settings.expires_at.is_none_or(|end| txn.now < end)
         {
-            disable(txn, (tenant, id), link, &mut notices)?;
+            disable(txn, (tenant, id), link, cause, &mut notices)?;
         }
     }
     Ok(())
@@ -109,12 +124,13 @@ fn disable(
     txn: &mut Txn<'_>,
     key: (TenantId, LinkId),
     mut link: Link,
+    cause: &str,
     notices: &mut BTreeMap<UserId, usize>,
 ) -> Result<(), Abort> {
     let old = link.settings.clone();
     link.settings.disabled = true;
     table::put::<Links>(txn.tables, &key, &link)?;
-    let payload = vec![("fields", "disabled".to_owned()), ("cause", "restriction".to_owned())];
+    let payload = vec![("fields", "disabled".to_owned()), ("cause", cause.to_owned())];
     let payload = audit::with_changes(txn, payload, Some(&old), Some(&link.settings))?;
     super::record(txn, "link.updated", key, link.root, payload)?;
     // A move through WebDAV or sync has no dialog that could name the link.
