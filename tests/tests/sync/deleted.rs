@@ -78,11 +78,8 @@ fn an_edit_revives_the_links_of_a_deleted_file_only_if_its_author_deleted_that()
         ann.shell("echo edit > theirs; echo edit > own");
         ann.sync(&[]);
         ann.assert_files("own=edit theirs=edit");
-        let links = ann.device.client.json(&["link", "list"]);
-        let status = ids.map(|id| {
-            let mut all = links.as_array().unwrap().iter();
-            all.find(|link| link["resource_id"] == id).unwrap()["status"].clone()
-        });
-        assert_eq!(status, ["disabled", "active"]);
+        assert_eq!(["theirs", "own"].map(|name| ann.id(&format!("Team:/{name}"))), ids);
+        let links = ann.device.client.run(&["link", "list", "--all"]).output;
+        assert!(links.contains("theirs\tdisabled") && links.contains("own\tactive"), "{links}");
     });
 }
