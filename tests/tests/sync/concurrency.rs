@@ -108,3 +108,17 @@ fn a_busy_folder_does_not_delay_a_deletion_elsewhere() {
         });
     });
 }
+
+#[test]
+fn git_status_on_two_computers_makes_no_conflict_copy() {
+    with_team("git init -q .; git add readme", |ann, bob| {
+        bob.publish("touch -d '1 day ago' readme; git status");
+        ann.shell("touch -d '2 days ago' readme; git status");
+        let own = std::fs::read(ann.path(".git/index")).unwrap();
+        ann.sync(&[]);
+        let [now, theirs] = [&*ann, bob].map(|it| std::fs::read(it.path(".git/index")).unwrap());
+        assert!(now == theirs && now != own);
+        let tree = ann.device.remote_tree();
+        assert!(tree.keys().all(|path| !path.to_string_lossy().contains("conflict")), "{tree:?}");
+    });
+}

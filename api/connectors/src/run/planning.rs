@@ -275,6 +275,7 @@ impl Planner {
             accept_deletions: false,
             // Servers do not keep the ids of folders stable, so a new id is no sign of a lost disk.
             detects_unmounts: false,
+            has_trash: false,
             last_scan: Some(i64::MIN),
             held: BTreeSet::new(),
             refused: BTreeSet::new(),

@@ -27,6 +27,8 @@ pub struct Options {
     pub accept_deletions: bool,
     /// A local folder's inode shows whether another disk is mounted there.
     pub detects_unmounts: bool,
+    /// A deleted local file goes to a trash.
+    pub has_trash: bool,
     /// When the previous scan began, in nanoseconds since 1970.
     pub last_scan: Option<i64>,
     /// [`crate::Plan::held_ids`] of the previous plan. They stay held until they are confirmed.

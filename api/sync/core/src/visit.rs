@@ -124,6 +124,12 @@ impl<'a> Visit<'a> {
             (false, _) if self.is_rolled_back(path, local, remote) => {
                 self.step(Phase::Content, upload(path, local, Some(replaced(remote))));
             }
+            // Even `git status` rewrites the index, and Git would never read a copy of it.
+            (false, _) if self.options.has_trash && is_git_index(path) => {
+                let step = Step::DeleteLocalFile { path: path.to_owned(), stamp: local.stamp };
+                self.step(Phase::ClearFiles, step);
+                self.step(Phase::Content, Step::download(path, remote, None));
+            }
             (false, _) => {
                 let copy = self.plan_conflict_copy(path);
                 self.step(Phase::Content, upload(&copy, local, None));
@@ -375,4 +381,8 @@ fn delete_file(path: &str, file: &RemoteFile) -> Step {
 fn delete_folder(path: &str, id: &str) -> Step {
     let (path, id) = (path.to_owned(), id.to_owned());
     Step::DeleteRemote { path, id, is_folder: true, version_id: None }
+}
+
+fn is_git_index(path: &str) -> bool {
+    path.rsplit('/').take(2).eq(["index", ".git"])
 }

@@ -330,6 +330,7 @@ pub(crate) fn options() -> Options {
         other_folder: false,
         accept_deletions: true,
         detects_unmounts: true,
+        has_trash: true,
         last_scan: None,
         held: BTreeSet::new(),
         refused: BTreeSet::new(),

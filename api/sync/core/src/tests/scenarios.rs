@@ -421,3 +421,18 @@ fn an_unsupported_executable_bit_is_not_uploaded() {
     let is_marked = |step: &Step| matches!(step, Step::Upload { executable: true, .. });
     assert!(!steps.iter().any(is_marked));
 }
+
+#[test]
+fn of_two_git_indexes_the_local_one_goes_to_the_trash_if_there_is_one() {
+    for (has_trash, copies) in [(true, ""), (false, " .git/index (conflict)=11")] {
+        let mut model = Model::default();
+        model.create(&[".git/", ".git/index", "index"]);
+        for path in [".git/index", "index"] {
+            model.write_here(path, 11);
+            model.write_there(path, 12);
+        }
+        model.sync(&Options { has_trash, ..options() });
+        let expected = format!(".git/ .git/index=12{copies} index=12 index (conflict)=11");
+        assert_eq!((model.listing_here(), model.listing_there()), (expected.clone(), expected));
+    }
+}

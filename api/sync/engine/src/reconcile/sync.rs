@@ -592,6 +592,7 @@ impl<'a> Run<'a> {
             other_folder,
             accept_deletions: pair.accept_deletions,
             detects_unmounts: true,
+            has_trash: true,
             last_scan: self.since.map(|since| since.saturating_mul(1_000_000)),
             held: self.state.held()?,
             refused: self.move_failures.refused.clone(),
