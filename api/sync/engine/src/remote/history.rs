@@ -24,10 +24,16 @@ async fn open(
     }
 }
 
-/// Returns whether the server knows of no item in the share, past or present.
-pub(crate) async fn is_empty(client: &Client, share_id: &str) -> Result<bool, CallError> {
+/// Returns whether the share has never had a file, and no folder is moved, deleted or restricted.
+pub(crate) async fn is_blank(client: &Client, share_id: &str) -> Result<bool, CallError> {
     let Some(mut lines) = open(client, share_id).await? else { return Ok(true) };
-    Ok(lines.next().await?.is_none_or(|line| line.end == Some(true)))
+    let is_plain = |it: &ShareHistoryItem| is_folder(&it.id) && !it.is_deleted && !it.is_restricted;
+    while let Some(line) = lines.next().await? {
+        if line.former.is_some() || !line.item.as_ref().is_none_or(is_plain) {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// Keeps the folders, and the files that have or had the size or name of a file to decide on.

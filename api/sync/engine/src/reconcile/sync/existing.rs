@@ -131,7 +131,7 @@ impl Run<'_> {
             return Ok(true);
         }
         let has_items = !state.view()?.nodes.children(pair.root_id())?.is_empty();
-        Ok(!has_items && history::is_empty(&engine.client, &pair.device.share_id).await?)
+        Ok(!has_items && history::is_blank(&engine.client, &pair.device.share_id).await?)
     }
 
     fn on_disk(&self, directory: &Directory, path: &str) -> PathBuf {
