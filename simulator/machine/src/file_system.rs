@@ -183,6 +183,10 @@ impl FileSystem for Process {
         Ok(())
     }
 
+    fn boot_id(&self) -> Option<String> {
+        Some(self.machine.kernel().power_losses.to_string())
+    }
+
     fn free_bytes(&self, path: &Path) -> io::Result<u64> {
         Ok(self.enter_at(Operation::read("free_bytes", path))?.0.free_bytes())
     }

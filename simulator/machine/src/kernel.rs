@@ -36,6 +36,7 @@ pub(crate) struct Kernel {
     pub(crate) events: Events,
     pub(crate) processes: BTreeMap<ProcessId, ProcessState>,
     pub(crate) capacity: Option<u64>,
+    pub(crate) power_losses: u64,
     /// The items that are in the drive's cache.
     pub(crate) written_back: Vec<ItemId>,
     /// The second in which the items with writers were last listed, and those items.
@@ -59,6 +60,7 @@ impl Kernel {
             events: Events::new(clock.clone(), seed, options.event_delay_max),
             processes: BTreeMap::new(),
             capacity: None,
+            power_losses: 0,
             written_back: Vec::new(),
             writer_list: None,
             handles: BTreeMap::new(),
@@ -99,6 +101,7 @@ impl Kernel {
     }
 
     pub(crate) fn lose_power(&mut self) -> BTreeMap<ProcessId, ProcessState> {
+        self.power_losses += 1;
         self.events.queues.clear();
         self.handles.clear();
         self.written_back.clear();

@@ -15,7 +15,7 @@ use node_os::uncached::{self, AlignedBuffer};
 use redb::{Builder, Database, DatabaseError};
 
 use super::platform::{self, Details};
-use super::{events, permissions, placeholders, volume, writers};
+use super::{boot, events, permissions, placeholders, volume, writers};
 
 pub struct NativeFileSystem;
 
@@ -191,6 +191,10 @@ impl FileSystem for NativeFileSystem {
 
     fn volume(&self, folder: &Path) -> io::Result<u64> {
         platform::volume(folder)
+    }
+
+    fn boot_id(&self) -> Option<String> {
+        boot::id()
     }
 
     #[cfg(target_os = "linux")]

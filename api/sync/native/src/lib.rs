@@ -2,6 +2,7 @@
 //!
 //! Never here: requests to a server, sync decisions.
 
+mod boot;
 mod events;
 mod file_system;
 #[cfg(unix)]

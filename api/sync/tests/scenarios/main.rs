@@ -14,6 +14,7 @@ mod filters;
 mod first_snapshot;
 mod folder_times;
 mod identity;
+mod kills;
 mod local_space;
 mod node;
 mod open_documents;

@@ -13,7 +13,7 @@ use crate::failure::{Cause, Failure};
 use crate::folder::wipe::{self, Owner};
 use crate::host::{Host, OpenFile};
 use crate::local::{disk, trash};
-use crate::state::{State, StateError, ledger, peek, status};
+use crate::state::{State, StateError, ledger, peek, receipts, status};
 
 const ID_LEN: usize = 32;
 const RECORD_BYTES_MAX: usize = 1 << 20;
@@ -278,7 +278,7 @@ impl Registry {
             let id = self.records.remove(at).id;
             self.remove_ledger(&id)?;
             let kinds = ["redb", wipe::DETACHED, "json", "lock", "part", "folder", wipe::MARKER];
-            for file in kinds.map(|it| self.file(&id, it)) {
+            for file in kinds.iter().chain(&[receipts::EXTENSION]).map(|it| self.file(&id, it)) {
                 self.host
                     .remove_private(&file)
                     .map_err(|it| Failure::file("removing", &file, &it))?;

@@ -132,6 +132,9 @@ pub trait FileSystem: Send + Sync {
     /// Returns the id of a folder's file system.
     fn volume(&self, folder: &Path) -> io::Result<u64>;
 
+    /// Returns a text that changes when the machine starts again. It may change earlier.
+    fn boot_id(&self) -> Option<String>;
+
     /// Returns whether a folder is known to be a mount point, even of its parent's file system.
     fn is_mount_point(&self, _folder: &Path) -> bool {
         false

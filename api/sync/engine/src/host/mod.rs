@@ -20,7 +20,7 @@ pub use self::file_system::{
     FileSystem, FileType, LockMode, Names, OpenFile, OpenMode, RenameMode, Stat,
 };
 use crate::failure::{Cause, Failure};
-use crate::state::intents::UnrecordedDownloads;
+use crate::state::receipts::Receipts;
 
 /// Decides which names are allowed, and what is assumed of a file system that cannot be probed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,7 +78,7 @@ pub(crate) struct Process {
     pub(crate) opened: AtomicU32,
     /// The identities of the moved folders whose last search failed.
     pub(crate) missed: Mutex<BTreeSet<String>>,
-    pub(crate) unrecorded: UnrecordedDownloads,
+    pub(crate) receipts: Receipts,
     /// The bytes that may still be trashed before the size limit is checked.
     pub(crate) trash_slack: AtomicI64,
     /// Is held while the trash frees space, so that waiting downloads do not all free their own.
@@ -94,7 +94,7 @@ impl Host {
             writers: Arc::new(Semaphore::new(3)),
             opened: AtomicU32::new(0),
             missed: Mutex::default(),
-            unrecorded: UnrecordedDownloads::default(),
+            receipts: Receipts::default(),
             trash_slack: AtomicI64::new(0),
             trash_removal: Mutex::default(),
         };

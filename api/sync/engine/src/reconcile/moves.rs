@@ -17,6 +17,7 @@ use crate::reconcile::outcome::Outcome;
 use crate::reconcile::server_steps;
 use crate::state::Edit;
 use crate::state::intents::{Intent, LocalEffect};
+use crate::state::receipts::Receipt;
 use crate::transfer::engine::TransferError;
 
 /// The steps that failed, by index.
@@ -186,6 +187,10 @@ fn perform(executor: &mut Executor<'_>, step: &Step, subject: &StepSubject) -> s
         }
     }
     executor.pair.host.rename_no_replace(&executor.disk(from), &executor.disk(to))?;
+    if let Some(key) = executor.intent_keys.last().filter(|_| !subject.item.id.is_empty()) {
+        let (id, to) = (subject.item.id.clone(), to.clone());
+        executor.state.add_receipt(*key, Receipt::Move { id, to });
+    }
     executor.round.scan.moved(from, to);
     match wanted {
         Some(wanted) => executor.engine.note_copy(wanted, to),

@@ -22,6 +22,7 @@ use crate::remote::confirmations::version_chunks;
 use crate::state::intents::{
     Intent, IntentBatch, LocalEffect, LocalPlace, PlannedUpload, RemoteEffect, UploadTarget,
 };
+use crate::state::receipts::Receipt;
 use crate::state::records::PlannedDownload;
 use crate::state::{Chunk, Edit, Node, State, StateError};
 use crate::transfer::chunking;
@@ -48,16 +49,27 @@ pub(super) async fn settle(
     let wanted = batches.iter().flat_map(|(_, it)| &it.intents).filter_map(item_id).collect();
     let all_parts = batches.iter().flat_map(|(_, it)| &it.intents).filter_map(complete_part);
     let part_inodes = all_parts.filter_map(|(_, stamp)| Some(stamp?.inode)).collect();
-    let (parts, moved) = (BTreeMap::new(), None);
+    let (key, parts, moved) = (0, BTreeMap::new(), None);
     let (paths, folders, group) = (None, None, GroupSync::new(usize::MAX));
-    let mut recovery =
-        Recovery { engine, pair, state, wanted, parts, part_inodes, moved, paths, folders, group };
+    let mut recovery = Recovery {
+        engine,
+        pair,
+        state,
+        wanted,
+        key,
+        parts,
+        part_inodes,
+        moved,
+        paths,
+        folders,
+        group,
+    };
     for (key, IntentBatch { at, intents }) in batches {
         let is_recent = (engine.world.wall().millis() - at).abs() < IN_TRANSIT_MS;
         let (count, mut open) = (intents.len(), Vec::new());
         recovery.parts.clear();
         recovery.parts.extend(intents.iter().filter_map(complete_part));
-        let downloads = Vec::from_iter(intents.iter().filter_map(|it| recovery.download_key(it)));
+        recovery.key = key;
         for intent in intents {
             match &intent {
                 _ if is_forgotten(&intent) => {}
@@ -84,9 +96,6 @@ pub(super) async fn settle(
             } else {
                 // The pass may remove leftover parts, which would look renamed after a crash.
                 state.write(&[rest])?;
-                for (inode, id) in downloads {
-                    pair.host.process.unrecorded.remove(inode, &id);
-                }
             }
         }
     }
@@ -129,6 +138,8 @@ struct Recovery<'a> {
     state: &'a State,
     /// The ids of the files that may have to be searched for.
     wanted: BTreeSet<String>,
+    /// The key of the current batch.
+    key: u64,
     /// The stamps of the current batch's complete downloads, by temporary name.
     parts: BTreeMap<String, Option<Stamp>>,
     /// The inodes of the complete downloads of all batches.
@@ -164,15 +175,6 @@ impl Recovery<'_> {
             (_, _) => {}
         }
         self.state.write_unsynced(&[edit])
-    }
-
-    /// Returns the inode and id of a complete download in the current batch.
-    fn download_key(&self, intent: &Intent) -> Option<(Inode, String)> {
-        let Intent::Local { place, effect: LocalEffect::Download(it) } = intent else {
-            return None;
-        };
-        let stamp = (*self.parts.get(&part_name(&place.path, &it.version_id))?)?;
-        Some((stamp.inode, it.id.clone()))
     }
 
     fn base(&self, path: &str) -> Result<Option<Base>, StateError> {
@@ -327,6 +329,11 @@ impl Recovery<'_> {
             base.as_ref().is_none_or(|base| base.inode() != inode)
                 && (inode.born == 0 || inode.born / 1_000_000 >= at - TICK_MAX_MS)
         };
+        if let LocalEffect::Move { id, from, .. } = effect
+            && self.has_moved(id, from, &place.path)?
+        {
+            return self.move_entry(id, from, path).map_err(Failure::from);
+        }
         match (effect, found) {
             (LocalEffect::Download(download), Some(Kind::File { seen, executable })) => {
                 let (id, version_id) = (download.id.clone(), download.version_id.clone());
@@ -374,6 +381,19 @@ impl Recovery<'_> {
         Ok(())
     }
 
+    /// Returns whether a receipt shows the move. An unplugged disk can have lost it all the same,
+    /// so the old place must be free.
+    fn has_moved(&mut self, id: &str, from: &str, to: &str) -> Result<bool, StateError> {
+        let receipt = Receipt::Move { id: id.to_owned(), to: to.to_owned() };
+        if !self.state.has_receipt(self.key, &receipt) {
+            return Ok(false);
+        }
+        let Some(old) = self.find(id, from)? else { return Ok(false) };
+        let (folder, name) = split(&old);
+        let Some(parent) = self.on_disk(folder)? else { return Ok(false) };
+        Ok(matches!(self.pair.host.lookup(&parent.join(name)), Ok(None)))
+    }
+
     /// Records the downloaded version if its part has left the folder `parent`, so that `file`
     /// becomes the next version.
     async fn edited_download(
@@ -414,8 +434,16 @@ impl Recovery<'_> {
             return Ok(());
         }
         let Pair { host, root, .. } = self.pair;
-        let mut executable = host.process.unrecorded.get(stamp.inode, &download.id);
-        if executable.is_none() && host.seen(&root.join(folder).join(part)).is_none() {
+        // An unplugged disk can lose a rename that has a receipt.
+        if host.seen(&root.join(folder).join(part)).is_some() {
+            return Ok(());
+        }
+        let mut executable = [false, true].into_iter().find(|&executable| {
+            let receipt =
+                Receipt::Download { part: stamp.inode, id: download.id.clone(), executable };
+            self.state.has_receipt(self.key, &receipt)
+        });
+        if executable.is_none() {
             let search = || search::by_inode(host, root, &self.part_inodes);
             // Without a birth time, another file may have reused the inode.
             if let Some(Kind::File { seen, executable: bit }) =

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use api_sync_core::{Inode, Stamp};
 use node_base::Sha256;
@@ -141,41 +141,6 @@ pub struct FolderRestore {
     pub needed: Vec<String>,
     /// The position of the change feed before the restore.
     pub cursor: Option<String>,
-}
-
-/// The downloads that this process has put in place, and that no base has yet. This outlives a
-/// cancelled transfer and a state that is reopened after a failed write.
-#[derive(Default)]
-pub(crate) struct UnrecordedDownloads(Mutex<BTreeMap<(Inode, String), bool>>);
-
-impl UnrecordedDownloads {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(Inode, String), bool>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(crate) fn insert(&self, inode: Inode, id: &str, executable: bool) {
-        self.lock().insert((inode, id.to_owned()), executable);
-    }
-
-    /// Returns the file's executable bit, if it is one of these downloads.
-    pub(crate) fn get(&self, inode: Inode, id: &str) -> Option<bool> {
-        self.lock().get(&(inode, id.to_owned())).copied()
-    }
-
-    pub(crate) fn remove(&self, inode: Inode, id: &str) {
-        self.lock().remove(&(inode, id.to_owned()));
-    }
-
-    pub(super) fn remove_recorded(&self, edits: &[Edit]) {
-        if self.lock().is_empty() {
-            return;
-        }
-        for edit in edits {
-            if let Edit::Base { base, .. } = edit {
-                self.remove(base.inode(), base.id());
-            }
-        }
-    }
 }
 
 /// Lets transfers write to the state while a pass runs.

@@ -7,6 +7,7 @@ pub mod intents;
 pub(crate) mod ledger;
 pub mod nodes;
 pub mod peek;
+pub(crate) mod receipts;
 pub mod records;
 mod rows;
 pub mod status;
@@ -17,7 +18,7 @@ pub mod view;
 pub mod write_access;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -186,6 +187,8 @@ pub struct State {
     database: Database,
     ledger: ledger::LedgerWriter,
     shared: intents::SharedWrites,
+    /// The file with the receipts.
+    receipts: PathBuf,
     has_failed: AtomicBool,
     anchor: Mutex<Option<anchor::Anchor>>,
 }
@@ -228,14 +231,17 @@ impl State {
         write.open_table(PLACES).map_err(failed)?;
         write.open_table(OWN).map_err(failed)?;
         write.commit().map_err(failed)?;
-        Ok(Self {
+        let state = Self {
             host: host.clone(),
             database,
             ledger: ledger::LedgerWriter::new(host, path),
             shared,
+            receipts: path.with_extension(receipts::EXTENSION),
             has_failed: AtomicBool::new(false),
             anchor: Mutex::default(),
-        })
+        };
+        state.load_receipts()?;
+        Ok(state)
     }
 
     fn all<T: DeserializeOwned>(
@@ -361,7 +367,8 @@ impl State {
         self.check_anchor()?;
         self.checked(self.log(edits, true))?;
         self.checked(self.begin().and_then(|write| apply_all(write, edits)))?;
-        self.host.process.unrecorded.remove_recorded(edits);
+        // The edits are stored. If this fails, the next write tries again.
+        drop(self.prune_receipts());
         Ok(())
     }
 

@@ -14,7 +14,7 @@ use node_base::sha256_each;
 
 use crate::host::{Host, Platform};
 use crate::local::disk::Part;
-use crate::state::Chunk;
+use crate::state::{Chunk, State};
 use crate::transfer::chunking::SMALL_MAX;
 use crate::transfer::download::{self, DownloadSpec, Fetched};
 use crate::transfer::engine::{Engine, TransferError};
@@ -108,8 +108,8 @@ impl Received {
             written.iter().map(|it| intent::complete_part(&files[it.at], Some(it.stamp))),
         );
         let is_stored = Box::pin(engine.store_parts(complete)).await.is_ok();
-        let (host, is_recorded) = (engine.host.clone(), engine.job.is_some());
-        let rename = move || (place_parts(&host, &files, written, is_stored, is_recorded), files);
+        let (host, job) = (engine.host.clone(), engine.job.clone());
+        let rename = move || (place_parts(&host, &files, written, is_stored, job.as_ref()), files);
         let ((fetched, left), files) = engine.world.blocking(rename).await;
         // A part that is removed before its intent is withdrawn would look renamed.
         let withdrawn =
@@ -269,12 +269,12 @@ fn place_parts(
     files: &[DownloadSpec],
     written: Vec<WrittenPart>,
     is_stored: bool,
-    is_recorded: bool,
+    job: Option<&(Arc<State>, u64)>,
 ) -> (Vec<Option<Fetched>>, Vec<WrittenPart>) {
     let (mut results, mut left) = (vec![None; files.len()], Vec::new());
     for file in written {
         let wanted = &files[file.at];
-        let place = || download::finish::place(host, wanted, &file.part, file.stamp, is_recorded);
+        let place = || download::finish::place(host, wanted, &file.part, file.stamp, job);
         match is_stored.then(place) {
             Some(Ok(Some((stamp, ctime_ms)))) => {
                 results[file.at] = Some(Fetched { stamp, ctime_ms, chunks: file.chunks });

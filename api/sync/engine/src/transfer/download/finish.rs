@@ -9,6 +9,8 @@ use super::{DownloadSpec, blocking};
 use crate::host::Host;
 use crate::local::disk::Part;
 use crate::local::scan::template_name;
+use crate::state::State;
+use crate::state::receipts::Receipt;
 use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::{chunking, intent};
 
@@ -30,8 +32,8 @@ pub(super) async fn finish_part(
     };
     let stamp = blocking(engine, wanted, "writing", sync).await?;
     engine.store_parts(vec![intent::complete_part(wanted, Some(stamp))]).await?;
-    let spec = Arc::clone(wanted);
-    let rename = move |host: &Host| place(host, &spec, &part, stamp, is_recorded);
+    let (spec, job) = (Arc::clone(wanted), engine.job.clone());
+    let rename = move |host: &Host| place(host, &spec, &part, stamp, job.as_ref());
     let placed = blocking(engine, wanted, "writing", rename).await;
     if !matches!(placed, Ok(Some(_))) {
         engine.store_parts(vec![intent::complete_part(wanted, None)]).await?;
@@ -40,13 +42,13 @@ pub(super) async fn finish_part(
 }
 
 /// Renames a durable part to its target. Returns `None` if the target has changed.
-/// `is_recorded` says that the result is meant for the base of a synced folder.
+/// `job` has the state of a synced folder, and the key of the download's intent.
 pub(crate) fn place(
     host: &Host,
     wanted: &DownloadSpec,
     part: &Part,
     stamp: Stamp,
-    is_recorded: bool,
+    job: Option<&(Arc<State>, u64)>,
 ) -> io::Result<Option<(Stamp, i64)>> {
     let chunks = || {
         let here = wanted.sources.iter().find(|here| here.disk == wanted.target);
@@ -55,8 +57,9 @@ pub(crate) fn place(
     let over = wanted.over.map(|was| chunking::seen_again(host, &wanted.target, was, chunks));
     let is_there = (over.is_none() && part.take_free_place(&wanted.target, stamp))
         || part.take_place(&wanted.target, over)?;
-    if is_there && is_recorded {
-        host.process.unrecorded.insert(stamp.inode, &wanted.id, wanted.executable);
+    if let Some((state, key)) = job.filter(|_| is_there) {
+        let (id, executable) = (wanted.id.clone(), wanted.executable);
+        state.add_receipt(*key, Receipt::Download { part: stamp.inode, id, executable });
     }
     let placed = is_there.then(|| (stamp, part.changed_at(&wanted.target, stamp)));
     if is_there
