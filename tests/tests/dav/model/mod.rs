@@ -223,6 +223,13 @@ impl<'a> Model<'a> {
         self.perform(surface, &Step::Write(path.to_owned(), content.clone()));
         self.sync();
         assert_eq!(self.ann.user.read(&self.ann.url(path)), content);
+        // Carol's edit brings the file back, but not the link that Ann's deletion has closed.
+        let own = self.links.iter().position(|(_, label)| content.starts_with(label));
+        if let Some(at) = own.filter(|_| top == path && surface == Surface::SyncedFolder) {
+            let (url, label) = self.links.remove(at);
+            assert_ne!(send("GET", &url, &[], "").status, 200, "link of {label}");
+            self.link(path, &label);
+        }
     }
 
     /// Near the quota the save stops, and goes on once there is space again.
