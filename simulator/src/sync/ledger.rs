@@ -140,8 +140,13 @@ impl Ledger {
     /// Records a file's content, of which the last line is new.
     pub(super) fn record_write(&mut self, item: usize, path: &str, content: &str) {
         self.required.extend(content.lines().last().map(|line| (line.to_owned(), path.to_owned())));
-        self.contents.insert(sha256(content.as_bytes()), content.to_owned());
+        self.add_content(content);
         self.items[item].content = Some(content.to_owned());
+    }
+
+    /// Lets the server's view show this content.
+    pub(super) fn add_content(&mut self, content: &str) {
+        self.contents.insert(sha256(content.as_bytes()), content.to_owned());
     }
 
     pub(super) fn record_change(&mut self, item: usize, user: usize, change: Change) {

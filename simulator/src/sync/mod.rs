@@ -17,6 +17,7 @@ mod link;
 mod open_document;
 mod progress;
 mod remount;
+mod saved_moves;
 pub(crate) mod script;
 mod server;
 mod settle;
@@ -113,6 +114,9 @@ pub(crate) async fn run(cluster: &Cluster, run: &Run, options: SyncOptions) -> V
         }
         if violations.is_empty() && has_members {
             violations.extend(Box::pin(fixture.check_remounts()).await.err());
+        }
+        if violations.is_empty() && has_members {
+            violations.extend(Box::pin(fixture.check_saved_moves(run.options.seed)).await.err());
         }
     }
     fixture.users.devices.iter().for_each(|device| device.kill());
