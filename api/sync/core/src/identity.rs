@@ -1,9 +1,9 @@
 //! Decides which local entries are which base entries, wherever they are now.
 //!
-//! The evidence is used in order of strength: the steps of a save, the inode with its birth time,
-//! equal content, the children of a folder, and the position. It must be strong, because an item's
-//! external links serve whatever takes its identity. Inodes are no evidence on a disk that has
-//! numbered its items again.
+//! The evidence is used in order of strength: the steps of a save, the inode with its birth time, a
+//! reported rename, equal content, the children of a folder, and the position. It must be strong,
+//! because an item's external links serve whatever takes its identity. Inodes are no evidence on a
+//! disk that has numbered its items again.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -111,6 +111,7 @@ impl<'a> Matching<'a> {
             || witnesses(trees, &in_place.missing).iter().any(|it| it.confirms(trees));
         let mut matching = in_place.with_inodes(is_renumbered);
         if !matching.new.is_empty() && !matching.missing.is_empty() {
+            matching.match_reported();
             matching.match_copies();
             matching.match_children();
             matching.match_positions();
@@ -273,6 +274,14 @@ impl<'a> Matching<'a> {
         let is_arrival = draft.trim_end_matches(names::TEMPORARY) == self.trees.base[from].id();
         is_backed_up
             || !is_arrival && (is_draft_of(draft, name) || is_fresh && is_scratch_name(draft, name))
+    }
+
+    fn match_reported(&mut self) {
+        for (local, left) in &self.trees.renamed {
+            if let Some(base) = self.position(left).filter(|_| self.new.contains(local.as_str())) {
+                self.pair(local, base);
+            }
+        }
     }
 
     fn match_copies(&mut self) {

@@ -1,6 +1,6 @@
 //! Makes the content comparisons that the planner requests, by hashing local files.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -40,29 +40,35 @@ pub(super) async fn identify(
     }
     let disk = |path: &str| pair.root.join(round.scan.on_disk(path));
     round.trees.copies.extend(saved_since(&pair.host, &round.trees, disk));
-    round.trees.copies.extend(reported_renames(pair, state, round)?);
+    round.trees.renamed = reported_renames(pair, state, round)?;
     round.trees.moved_from =
         renames::sources(&pair.host, &pair.root, &round.scan, &round.trees, &left_at(state)?);
     Ok(())
 }
 
-/// Returns the local and base paths of the files whose rename the watcher saw. It forgets those
+/// Returns the files whose rename the watcher saw, with the paths that they left. It forgets those
 /// that are synced or gone, so that a later file of that name is a new one.
 fn reported_renames(
     pair: &Pair,
     state: &State,
     round: &Round,
-) -> Result<Vec<(String, String)>, StateError> {
-    let Some(watcher) = &pair.memory.watcher else { return Ok(Vec::new()) };
-    let (renames, mut found) = (watcher.renames(), Vec::new());
-    for (now, first) in renames.pairs() {
-        let view = state.view()?;
-        let exists =
-            |path: &str| pair.host.seen(&pair.root.join(round.scan.on_disk(path))).is_some();
-        if view.base(now)?.is_some() || view.base(first)?.is_none() || !exists(now) {
-            watcher.forget_rename(now);
-        } else if !exists(first) {
-            found.push((now.to_owned(), first.to_owned()));
+) -> Result<BTreeMap<String, String>, StateError> {
+    let Some(watcher) = &pair.memory.watcher else { return Ok(BTreeMap::new()) };
+    let disk = |path: &str| pair.root.join(round.scan.on_disk(path));
+    let is_free = |path: &str| matches!(pair.host.lookup(&disk(path)), Ok(None));
+    let mut found = BTreeMap::new();
+    for rename in watcher.renames() {
+        let (view, left) = (state.view()?, rename.left.as_str());
+        let folder = split(left).0;
+        // The base has the file elsewhere while the move of its folder is unsent.
+        let was_unsynced =
+            view.base(left)?.is_none() && (folder.is_empty() || view.base(folder)?.is_some());
+        let is_unknown = rename.is_left_stale && !is_free(folder);
+        match rename.now.as_ref().filter(|now| !was_unsynced && !is_unknown && !is_free(now)) {
+            Some(now) if view.base(now)?.is_none() => {
+                found.extend(is_free(left).then(|| (now.clone(), left.to_owned())));
+            }
+            _ => watcher.forget_rename(&rename),
         }
     }
     Ok(found)

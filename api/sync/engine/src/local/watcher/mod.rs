@@ -10,13 +10,13 @@ mod activity;
 mod immediate;
 mod late;
 pub mod quiet;
+mod renames;
 
 use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use api_sync_core::RenameLog;
 use node_base::NamePolicy;
 use node_world::Instant;
 use tokio::sync::Notify;
@@ -24,6 +24,7 @@ use tokio::sync::Notify;
 use self::activity::Activity;
 use self::immediate::FolderWatches;
 use self::late::TreeWatch;
+use self::renames::{Renames, ReportedRename};
 use crate::host::{EventSource, Host, WatchEvent, WatchEventKind};
 use crate::local::disk::Kind;
 use crate::local::editors;
@@ -85,25 +86,7 @@ struct Known {
     selection: Selection,
     /// Something changed since the last scan began.
     has_changes: bool,
-    renames: RenameLog,
-    /// The number and the old path of a rename whose second event is still to come.
-    leaving: Option<(u32, String)>,
-}
-
-impl Known {
-    fn follow_renames(&mut self, event: &WatchEvent) {
-        if event.kind == WatchEventKind::Overflow {
-            (self.renames, self.leaving) = Default::default();
-        } else if event.rename != 0 && !event.is_folder {
-            let path = self.watches.path_of(event);
-            match (self.leaving.take(), path) {
-                (Some((number, from)), Some(to)) if number == event.rename => {
-                    self.renames.record(&from, &to);
-                }
-                (_, path) => self.leaving = path.map(|path| (event.rename, path)),
-            }
-        }
-    }
+    renames: Renames,
 }
 
 impl Watcher {
@@ -121,8 +104,7 @@ impl Watcher {
         };
         let activity = Activity::new(source.is_late());
         let (selection, renames) = Default::default();
-        let known =
-            Known { activity, watches, selection, has_changes: false, renames, leaving: None };
+        let known = Known { activity, watches, selection, has_changes: false, renames };
         Self { source, known: Mutex::new(known), drained: Notify::new() }
     }
 
@@ -145,7 +127,7 @@ impl Watcher {
         let known = &mut *self.known();
         let mut news = News::default();
         for event in self.source.drain() {
-            known.follow_renames(&event);
+            known.renames.follow(&*known.watches, &event);
             if known.watches.record(&known.selection, &event) {
                 news.is_change = true;
                 news.is_loss |= is_loss(&event);
@@ -194,12 +176,13 @@ impl Watcher {
     }
 
     /// Returns the renames that were reported, and that [`Self::forget_rename`] has not ended.
-    pub(crate) fn renames(&self) -> RenameLog {
-        self.known().renames.clone()
+    pub(crate) fn renames(&self) -> Vec<ReportedRename> {
+        let known = self.known();
+        known.renames.list(&*known.watches)
     }
 
-    pub(crate) fn forget_rename(&self, path: &str) {
-        self.known().renames.forget(path);
+    pub(crate) fn forget_rename(&self, rename: &ReportedRename) {
+        self.known().renames.log.forget(&rename.place);
     }
 
     /// Makes the next scan list every folder.

@@ -1,0 +1,75 @@
+//! Pairs the events of renames. A file's place is its watch and its name, because a watch follows
+//! its folder, and learns the folder's new path only from the next scan.
+
+use std::collections::BTreeMap;
+
+use api_sync_core::{RenameLog, join, split};
+
+use super::Watches;
+use crate::host::{WatchEvent, WatchEventKind, WatchId};
+
+/// A file that was renamed, with the paths of the last scan.
+pub(crate) struct ReportedRename {
+    /// Its key for [`super::Watcher::forget_rename`].
+    pub(crate) place: String,
+    /// `None` if its folder is no longer watched.
+    pub(crate) now: Option<String>,
+    pub(crate) left: String,
+    /// The folder of `left` is no longer watched, so another one may have that path.
+    pub(crate) is_left_stale: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Renames {
+    /// Its paths start with the number of a watch.
+    pub(super) log: RenameLog,
+    /// The path that each watch had when a file left it.
+    sources: BTreeMap<WatchId, String>,
+    /// The number and the old place of a rename whose second event is still to come.
+    leaving: Option<(u32, String)>,
+}
+
+impl Renames {
+    pub(super) fn follow(&mut self, watches: &dyn Watches, event: &WatchEvent) {
+        if event.kind == WatchEventKind::Overflow {
+            *self = Self::default();
+        } else if event.rename != 0 && !event.is_folder {
+            let names = event.name.iter().map(|name| name.to_str()).collect::<Option<Vec<_>>>();
+            let place = names.map(|names| format!("{}/{}", event.folder.0, names.join("/")));
+            match (self.leaving.take(), place) {
+                (Some((number, from)), Some(to)) if number == event.rename => {
+                    self.log.record(&from, &to);
+                }
+                (_, place) => {
+                    if self.log.pairs().next().is_none() {
+                        self.sources.clear();
+                    }
+                    let folder = watches.path_of(event).map(|path| split(&path).0.to_owned());
+                    self.sources.extend(folder.map(|folder| (event.folder, folder)));
+                    self.leaving = place.map(|place| (event.rename, place));
+                }
+            }
+        }
+    }
+
+    pub(super) fn list(&self, watches: &dyn Watches) -> Vec<ReportedRename> {
+        let resolve = |(now, first): (&str, &str)| {
+            let (to, from) = (event_at(now)?, event_at(first)?);
+            let last = || Some(join(self.sources.get(&from.folder)?, from.name.to_str()?));
+            let left = watches.path_of(&from);
+            Some(ReportedRename {
+                place: now.to_owned(),
+                now: watches.path_of(&to),
+                is_left_stale: left.is_none(),
+                left: left.or_else(last).unwrap_or_default(),
+            })
+        };
+        self.log.pairs().filter_map(resolve).collect()
+    }
+}
+
+fn event_at(place: &str) -> Option<WatchEvent> {
+    let (watch, name) = place.split_once('/')?;
+    let (folder, kind) = (WatchId(watch.parse().ok()?), WatchEventKind::MovedIn);
+    Some(WatchEvent { folder, name: name.into(), is_folder: false, kind, rename: 0 })
+}
