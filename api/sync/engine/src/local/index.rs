@@ -77,6 +77,9 @@ pub struct Index {
     modified: Mutex<BTreeSet<String>>,
     /// What `listed_until` was before the last refresh, for the folders that it listed.
     listed_before: BTreeMap<String, i64>,
+    /// The paths that lost their folder. Its watch lasts until the refresh ends, so that a moved
+    /// folder keeps it.
+    vacated: Vec<String>,
     /// These three have an entry only for the folders that need one.
     spellings: BTreeMap<String, String>,
     notes: BTreeMap<String, Notes>,
@@ -104,6 +107,7 @@ impl Index {
             modified,
             began: i64::MAX,
             listed_before: BTreeMap::new(),
+            vacated: Vec::new(),
             spellings,
             notes,
             excluded,
@@ -166,6 +170,9 @@ impl Index {
             listed.insert(path, folder_stamp);
         }
         listings.retain(|path, listing| self.digest(path) == Some(listing.digest));
+        for path in self.vacated.drain(..).filter(|path| !self.folders.contains_key(path)) {
+            self.watcher.iter().for_each(|watcher| watcher.unwatch(&path));
+        }
         if let Some(watcher) = self.watcher.as_ref().filter(|_| is_full) {
             watcher.retain(|path| self.folders.contains_key(path));
         }
@@ -292,7 +299,7 @@ impl Index {
             self.spellings.remove(&path);
             self.notes.remove(&path);
             self.excluded.remove(&path);
-            self.watcher.iter().for_each(|watcher| watcher.unwatch(&path));
+            self.vacated.push(path);
         }
     }
 
