@@ -12,10 +12,13 @@ use crate::tree::split;
 
 /// Further renames are not followed.
 const RENAMED_MAX: usize = 1_024;
+/// How many earlier places of one file are kept.
+const PLACES_MAX: usize = 16;
 
-/// The place that each renamed file first left, by its present path. Both follow their folders.
+/// Where each renamed file may be synced, by its present path: the place that it first left, then
+/// those at which a round saw it. All paths follow their folders.
 #[derive(Debug, Clone, Default)]
-pub struct RenameLog(BTreeMap<String, String>);
+pub struct RenameLog(BTreeMap<String, Vec<String>>);
 
 impl RenameLog {
     /// The steps of a save are no renames: the document stays at its name.
@@ -25,10 +28,10 @@ impl RenameLog {
             return;
         }
         self.follow_folder(from, to);
-        let first = self.0.remove(from).unwrap_or_else(|| from.to_owned());
+        let places = self.0.remove(from).unwrap_or_else(|| vec![from.to_owned()]);
         self.0.remove(to);
-        if first != to && self.0.len() < RENAMED_MAX {
-            self.0.insert(to.to_owned(), first);
+        if places != [to] && self.0.len() < RENAMED_MAX {
+            self.0.insert(to.to_owned(), places);
         }
     }
 
@@ -39,19 +42,28 @@ impl RenameLog {
                 .map(|it| format!("{to}{it}"))
         };
         let inside = format!("{from}/")..format!("{from}0");
-        for (now, first) in Vec::from_iter(self.0.extract_if(inside, |_, _| true)) {
-            self.0.extend(moved(&now).map(|now| (now, first)));
+        for (now, places) in Vec::from_iter(self.0.extract_if(inside, |_, _| true)) {
+            self.0.extend(moved(&now).map(|now| (now, places)));
         }
-        for first in self.0.values_mut() {
-            if let Some(path) = moved(first) {
-                *first = path;
+        for place in self.0.values_mut().flatten() {
+            if let Some(path) = moved(place) {
+                *place = path;
             }
         }
     }
 
-    /// Returns the present and the first path of each renamed file.
-    pub fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.0.iter().map(|(now, first)| (now.as_str(), first.as_str()))
+    /// Records that a round sees each file at its present path, and may send that move.
+    pub fn mark_seen(&mut self) {
+        for (now, places) in &mut self.0 {
+            if !places.contains(now) && places.len() < PLACES_MAX {
+                places.push(now.clone());
+            }
+        }
+    }
+
+    /// Returns the present path of each renamed file, and its earlier places.
+    pub fn files(&self) -> impl Iterator<Item = (&str, &[String])> {
+        self.0.iter().map(|(now, places)| (now.as_str(), places.as_slice()))
     }
 
     pub fn forget(&mut self, now: &str) {
@@ -73,14 +85,20 @@ mod tests {
             ("a>b b>b~", "b<a"),
             ("a>b b>8F3A21C0.tmp 5D1E77A0>b b>c", "c<a"),
             ("a>a.bak", ""),
+            ("a>b round b>c c>d", "d<a,b"),
+            ("a>b round round b>a", "a<a,b"),
             ("d/a>d/b d>e", "e<d e/b<e/a"),
             ("d/a>b d2/c>d2/f d>e", "b<e/a d2/f<d2/c e<d"),
         ] {
             let mut log = RenameLog::default();
-            for (from, to) in renames.split(' ').filter_map(|it| it.split_once('>')) {
-                log.record(from, to);
+            for step in renames.split(' ') {
+                match step.split_once('>') {
+                    Some((from, to)) => log.record(from, to),
+                    None => log.mark_seen(),
+                }
             }
-            let pairs = Vec::from_iter(log.pairs().map(|(now, first)| format!("{now}<{first}")));
+            let pairs =
+                Vec::from_iter(log.files().map(|it| format!("{}<{}", it.0, it.1.join(","))));
             assert_eq!(pairs.join(" "), expected, "{renames}");
         }
     }

@@ -151,8 +151,9 @@ pub struct Trees {
     pub blocked: BTreeSet<String>,
     /// The pairs of [`crate::possible_copies`] that have the same content.
     pub copies: BTreeSet<(String, String)>,
-    /// Local files whose rename the system has reported, with the local path that each has left.
-    pub renamed: BTreeMap<String, String>,
+    /// Local files whose rename the system has reported, each with a local path that it has left.
+    /// The earliest of a file's paths comes first.
+    pub renamed: Vec<(String, String)>,
     /// Local files that were renamed at the moment when another folder lost a file, with those
     /// folders.
     pub moved_from: BTreeMap<String, Vec<String>>,

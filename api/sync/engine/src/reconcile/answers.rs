@@ -1,6 +1,6 @@
 //! Makes the content comparisons that the planner requests, by hashing local files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -52,23 +52,21 @@ fn reported_renames(
     pair: &Pair,
     state: &State,
     round: &Round,
-) -> Result<BTreeMap<String, String>, StateError> {
-    let Some(watcher) = &pair.memory.watcher else { return Ok(BTreeMap::new()) };
+) -> Result<Vec<(String, String)>, StateError> {
+    let Some(watcher) = &pair.memory.watcher else { return Ok(Vec::new()) };
     let disk = |path: &str| pair.root.join(round.scan.on_disk(path));
     let is_free = |path: &str| matches!(pair.host.lookup(&disk(path)), Ok(None));
-    let mut found = BTreeMap::new();
+    let (view, mut found) = (state.view()?, Vec::new());
     for rename in watcher.renames() {
-        let (view, left) = (state.view()?, rename.left.as_str());
-        let folder = split(left).0;
-        // The base has the file elsewhere while the move of its folder is unsent.
-        let was_unsynced =
-            view.base(left)?.is_none() && (folder.is_empty() || view.base(folder)?.is_some());
-        let is_unknown = rename.is_left_stale && !is_free(folder);
-        match rename.now.as_ref().filter(|now| !was_unsynced && !is_unknown && !is_free(now)) {
-            Some(now) if view.base(now)?.is_none() => {
-                found.extend(is_free(left).then(|| (now.clone(), left.to_owned())));
+        let now = rename.now.as_ref().filter(|now| !is_free(now));
+        let (Some(now), None) = (now, now.map(|it| view.base(it)).transpose()?.flatten()) else {
+            watcher.forget_rename(&rename);
+            continue;
+        };
+        for earlier in &rename.earlier {
+            if is_free(if earlier.is_stale { split(&earlier.path).0 } else { &earlier.path }) {
+                found.push((now.clone(), earlier.path.clone()));
             }
-            _ => watcher.forget_rename(&rename),
         }
     }
     Ok(found)

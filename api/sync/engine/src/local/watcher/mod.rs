@@ -177,7 +177,7 @@ impl Watcher {
 
     /// Returns the renames that were reported, and that [`Self::forget_rename`] has not ended.
     pub(crate) fn renames(&self) -> Vec<ReportedRename> {
-        let known = self.known();
+        let known = &mut *self.known();
         known.renames.list(&*known.watches)
     }
 

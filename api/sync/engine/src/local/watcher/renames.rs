@@ -14,9 +14,14 @@ pub(crate) struct ReportedRename {
     pub(crate) place: String,
     /// `None` if its folder is no longer watched.
     pub(crate) now: Option<String>,
-    pub(crate) left: String,
-    /// The folder of `left` is no longer watched, so another one may have that path.
-    pub(crate) is_left_stale: bool,
+    /// Where it may be synced, earliest first.
+    pub(crate) earlier: Vec<EarlierPlace>,
+}
+
+pub(crate) struct EarlierPlace {
+    pub(crate) path: String,
+    /// Its folder is no longer watched, so another one may have that path.
+    pub(crate) is_stale: bool,
 }
 
 #[derive(Default)]
@@ -41,7 +46,7 @@ impl Renames {
                     self.log.record(&from, &to);
                 }
                 (_, place) => {
-                    if self.log.pairs().next().is_none() {
+                    if self.log.files().next().is_none() {
                         self.sources.clear();
                     }
                     let folder = watches.path_of(event).map(|path| split(&path).0.to_owned());
@@ -52,19 +57,20 @@ impl Renames {
         }
     }
 
-    pub(super) fn list(&self, watches: &dyn Watches) -> Vec<ReportedRename> {
-        let resolve = |(now, first): (&str, &str)| {
-            let (to, from) = (event_at(now)?, event_at(first)?);
+    pub(super) fn list(&mut self, watches: &dyn Watches) -> Vec<ReportedRename> {
+        self.log.mark_seen();
+        let resolve = |place: &String| {
+            let from = event_at(place)?;
             let last = || Some(join(self.sources.get(&from.folder)?, from.name.to_str()?));
-            let left = watches.path_of(&from);
-            Some(ReportedRename {
-                place: now.to_owned(),
-                now: watches.path_of(&to),
-                is_left_stale: left.is_none(),
-                left: left.or_else(last).unwrap_or_default(),
-            })
+            let path = watches.path_of(&from);
+            Some(EarlierPlace { is_stale: path.is_none(), path: path.or_else(last)? })
         };
-        self.log.pairs().filter_map(resolve).collect()
+        let report = |(now, earlier): (&str, &[String])| ReportedRename {
+            place: now.to_owned(),
+            now: event_at(now).and_then(|to| watches.path_of(&to)),
+            earlier: earlier.iter().filter_map(resolve).collect(),
+        };
+        self.log.files().map(report).collect()
     }
 }
 
