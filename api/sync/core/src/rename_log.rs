@@ -66,6 +66,13 @@ impl RenameLog {
         self.0.iter().map(|(now, places)| (now.as_str(), places.as_slice()))
     }
 
+    /// Records that the file at `now` is not synced at one of its earlier places.
+    pub fn rule_out(&mut self, now: &str, place: &str) {
+        if let Some(places) = self.0.get_mut(now).filter(|_| place != now) {
+            places.retain(|it| it != place);
+        }
+    }
+
     pub fn forget(&mut self, now: &str) {
         self.0.remove(now);
     }

@@ -64,8 +64,12 @@ fn reported_renames(
             continue;
         };
         for earlier in &rename.earlier {
-            if is_free(if earlier.is_stale { split(&earlier.path).0 } else { &earlier.path }) {
-                found.push((now.clone(), earlier.path.clone()));
+            let (path, folder) = (earlier.path.as_str(), split(&earlier.path).0);
+            // While the move of its folder is unsent, the base has a file under another path.
+            if view.base(path)?.is_none() && (folder.is_empty() || view.base(folder)?.is_some()) {
+                watcher.rule_out(&rename, earlier);
+            } else if is_free(if earlier.is_stale { folder } else { path }) {
+                found.push((now.clone(), path.to_owned()));
             }
         }
     }

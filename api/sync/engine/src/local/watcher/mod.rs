@@ -24,7 +24,7 @@ use tokio::sync::Notify;
 use self::activity::Activity;
 use self::immediate::FolderWatches;
 use self::late::TreeWatch;
-use self::renames::{Renames, ReportedRename};
+use self::renames::{EarlierPlace, Renames, ReportedRename};
 use crate::host::{EventSource, Host, WatchEvent, WatchEventKind};
 use crate::local::disk::Kind;
 use crate::local::editors;
@@ -179,6 +179,10 @@ impl Watcher {
     pub(crate) fn renames(&self) -> Vec<ReportedRename> {
         let known = &mut *self.known();
         known.renames.list(&*known.watches)
+    }
+
+    pub(crate) fn rule_out(&self, rename: &ReportedRename, earlier: &EarlierPlace) {
+        self.known().renames.log.rule_out(&rename.place, &earlier.place);
     }
 
     pub(crate) fn forget_rename(&self, rename: &ReportedRename) {

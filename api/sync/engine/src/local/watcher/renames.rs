@@ -10,8 +10,8 @@ use crate::host::{WatchEvent, WatchEventKind, WatchId};
 
 /// A file that was renamed, with the paths of the last scan.
 pub(crate) struct ReportedRename {
-    /// Its key for [`super::Watcher::forget_rename`].
-    pub(crate) place: String,
+    /// Its key in the log.
+    pub(super) place: String,
     /// `None` if its folder is no longer watched.
     pub(crate) now: Option<String>,
     /// Where it may be synced, earliest first.
@@ -19,6 +19,7 @@ pub(crate) struct ReportedRename {
 }
 
 pub(crate) struct EarlierPlace {
+    pub(super) place: String,
     pub(crate) path: String,
     /// Its folder is no longer watched, so another one may have that path.
     pub(crate) is_stale: bool,
@@ -63,7 +64,8 @@ impl Renames {
             let from = event_at(place)?;
             let last = || Some(join(self.sources.get(&from.folder)?, from.name.to_str()?));
             let path = watches.path_of(&from);
-            Some(EarlierPlace { is_stale: path.is_none(), path: path.or_else(last)? })
+            let (place, is_stale) = (place.clone(), path.is_none());
+            Some(EarlierPlace { place, is_stale, path: path.or_else(last)? })
         };
         let report = |(now, earlier): (&str, &[String])| ReportedRename {
             place: now.to_owned(),
