@@ -330,7 +330,7 @@ impl Recovery<'_> {
                 && (inode.born == 0 || inode.born / 1_000_000 >= at - TICK_MAX_MS)
         };
         if let LocalEffect::Move { id, from, .. } = effect
-            && self.has_moved(id, from, &place.path)?
+            && self.has_moved(id, (from, &place.path), found.is_some() && base.is_none())?
         {
             return self.move_entry(id, from, path).map_err(Failure::from);
         }
@@ -382,13 +382,20 @@ impl Recovery<'_> {
     }
 
     /// Returns whether a receipt shows the move. An unplugged disk can have lost it all the same,
-    /// so the old place must be free.
-    fn has_moved(&mut self, id: &str, from: &str, to: &str) -> Result<bool, StateError> {
+    /// so the old place must be free, unless an entry `has_arrived` at the new one.
+    fn has_moved(
+        &mut self,
+        id: &str,
+        (from, to): (&str, &str),
+        has_arrived: bool,
+    ) -> Result<bool, StateError> {
         let receipt = Receipt::Move { id: id.to_owned(), to: to.to_owned() };
         if !self.state.has_receipt(self.key, &receipt) {
             return Ok(false);
         }
-        let Some(old) = self.find(id, from)? else { return Ok(false) };
+        let Some(old) = self.find(id, from)?.filter(|_| !has_arrived) else {
+            return Ok(has_arrived);
+        };
         let (folder, name) = split(&old);
         let Some(parent) = self.on_disk(folder)? else { return Ok(false) };
         Ok(matches!(self.pair.host.lookup(&parent.join(name)), Ok(None)))
