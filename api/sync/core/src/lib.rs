@@ -14,55 +14,42 @@
 //!
 //! Never here: I/O, a clock, HTTP.
 
-mod ambiguities;
-mod carried;
-mod crossings;
-mod departures;
-mod evidence;
 mod existing;
-mod identity;
-mod layout;
-mod losses;
-mod moves;
+mod hold;
+mod identify;
 mod name_proposal;
 mod names;
 mod options;
 mod plan;
-mod predecessors;
-mod questions;
 mod relocation;
-mod rename_log;
-mod renumbering;
-mod similarity;
 mod slices;
 mod step;
 mod trash_limit;
 mod tree;
-mod visit;
 
 #[cfg(test)]
 mod tests;
 
-pub use ambiguities::{Ambiguity, ambiguities, moved_and_saved};
-pub use carried::{CarriedChange, carried_changes};
-pub use crossings::{BaseMove, Crossing, Crossings, crossings, parked_name, split_mount};
-pub use departures::{Cause, Departure, Stage, departures};
-pub use evidence::{Evidence, evidence};
 pub use existing::{
     CopiedFile, CopyPlan, ExistingCopy, ItemPlace, KnownItem, KnownVersion, ShareHistory, plan_copy,
 };
-pub use identity::{companions, is_draft_of, possible_copies};
-pub use losses::{is_mass_deletion, series_delay_ms};
-pub use moves::{Arrangement, ItemIdentity, StepSubject, arrange};
+pub use hold::losses::{is_mass_deletion, series_delay_ms};
+pub use identify::departures::{Cause, Departure, Stage, departures};
+pub use identify::evidence::{Evidence, evidence};
+pub use identify::matching::{companions, is_draft_of, possible_copies};
+pub use identify::rename_log::RenameLog;
+pub use identify::similarity::{Pieces, possible_successors};
 pub use name_proposal::propose_name;
 pub use names::{Folding, NameProblem, Skipped, folded, leave_out_names};
 pub use options::Options;
+pub use plan::ambiguities::{Ambiguity, ambiguities, moved_and_saved};
+pub use plan::carried::{CarriedChange, carried_changes};
+pub use plan::content_checks::{Compare, Question, questions};
+pub use plan::crossings::{BaseMove, Crossing, Crossings, crossings, parked_name, split_mount};
+pub use plan::moves::{Arrangement, ItemIdentity, StepSubject, arrange};
+pub use plan::predecessors::Lineage;
 pub use plan::{Plan, plan};
-pub use predecessors::Lineage;
-pub use questions::{Compare, Question, questions};
 pub use relocation::{DeletedFile, RELOCATION_MS, SentDeletion, relocated, sent_deletions};
-pub use rename_log::RenameLog;
-pub use similarity::{Pieces, possible_successors};
 pub use slices::{Deferred, Slices, fingerprint, select};
 pub use step::{Replaced, Step};
 pub use trash_limit::{TRASH_BYTES_MAX, trash_excess, trash_yield};

@@ -6,11 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::identity::Matching;
-use crate::layout::{LOCAL, Layout, REMOTE, ROOT, Spot};
-use crate::moves::{ItemIdentity, StepSubject, frozen};
+use crate::identify::matching::Matching;
 use crate::names::{TEMPORARY, folded};
 use crate::options::Options;
+use crate::plan::layout::{LOCAL, Layout, REMOTE, ROOT, Spot};
+use crate::plan::moves::{ItemIdentity, StepSubject, frozen};
 use crate::step::Step;
 use crate::tree::{Trees, ancestors, is_within, join, split};
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::identity::Matching;
+use crate::identify::matching::Matching;
 use crate::options::Options;
 use crate::step::Step;
 use crate::tree::{Base, Local, Remote, Trees, split};

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use node_base::plant::{self, Bug};
 use node_base::{name_forms, save_names};
 
-use crate::departures::{Cause, Departure, Stage};
-use crate::evidence::{Evidence, evidence};
+use crate::identify::departures::{Cause, Departure, Stage};
+use crate::identify::evidence::{Evidence, evidence};
 use crate::tree::{Base, Inode, Local, Trees, ancestors, split};
 
 /// How many items one key yields. The server combines fewer, and makes the result private beyond

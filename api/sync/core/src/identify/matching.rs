@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::save_names::{is_backup_of, is_derived_from, is_temporary};
 
-use crate::evidence::{Evidence, evidence, looks_unchanged};
+use crate::identify::evidence::{Evidence, evidence, looks_unchanged};
+use crate::identify::renumbering::witnesses;
 use crate::names;
 use crate::options::Options;
-use crate::renumbering::witnesses;
 use crate::tree::{Base, Inode, Local, Trees, below, is_within, join, split};
 
 /// How many missing files of the same size a new file is compared with, on each side of its path.

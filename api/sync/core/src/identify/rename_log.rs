@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use node_base::save_names::is_backup_of;
 
-use crate::identity::is_draft_of;
+use crate::identify::matching::is_draft_of;
 use crate::tree::split;
 
 /// Further renames are not followed.

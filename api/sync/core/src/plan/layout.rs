@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::identity::Matching;
+use crate::identify::matching::Matching;
 use crate::names::{self, TEMPORARY};
 use crate::options::Options;
 use crate::tree::{Base, Inode, Local, Remote, Trees, current, is_within, split, untouched};

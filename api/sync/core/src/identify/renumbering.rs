@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::evidence::looks_unchanged;
+use crate::identify::evidence::looks_unchanged;
 use crate::tree::{Base, Local, Stamp, Trees};
 
 /// How many files are read to find out.

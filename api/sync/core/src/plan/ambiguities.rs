@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::evidence::looks_unchanged;
-use crate::identity::Matching;
-use crate::layout::{LOCAL, Layout, REMOTE};
-use crate::moves::has_remote_moves;
+use crate::identify::evidence::looks_unchanged;
+use crate::identify::matching::Matching;
 use crate::options::Options;
+use crate::plan::layout::{LOCAL, Layout, REMOTE};
+use crate::plan::moves::has_remote_moves;
 use crate::tree::{Base, BaseFile, Local, Stamp, Trees, below};
 
 /// An item with unsent content that the two sides have in different folders. That content follows

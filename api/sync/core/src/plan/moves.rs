@@ -6,10 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::identity::{Matching, companions};
-use crate::layout::{LOCAL, Layout, REMOTE, ROOT, Spot};
+use crate::identify::matching::{Matching, companions};
 use crate::names::{self, TEMPORARY};
 use crate::options::Options;
+use crate::plan::layout::{LOCAL, Layout, REMOTE, ROOT, Spot};
 use crate::step::Step;
 use crate::tree::{Inode, Trees, is_within, join, split};
 

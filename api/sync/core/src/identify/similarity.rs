@@ -11,8 +11,8 @@ use quick_xml::Reader;
 use quick_xml::events::Event;
 use zip::ZipArchive;
 
-use crate::departures::Departure;
-use crate::identity::Matching;
+use crate::identify::departures::Departure;
+use crate::identify::matching::Matching;
 use crate::options::Options;
 use crate::tree::{Base, Local, Trees, ancestors, split};
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::identity::{Matching, is_backup_path};
+use crate::identify::matching::{Matching, is_backup_path};
 use crate::options::Options;
 use crate::tree::{Base, Local, Remote, Trees, ancestors, current, is_within};
 

@@ -1,13 +1,22 @@
 //! Builds the plan, ordered so that each step finds its parent folder present and its name free.
 
+pub(crate) mod ambiguities;
+pub(crate) mod carried;
+pub(crate) mod content_checks;
+pub(crate) mod crossings;
+pub(crate) mod layout;
+pub(crate) mod moves;
+pub(crate) mod predecessors;
+pub(crate) mod visit;
+
 use std::collections::BTreeSet;
 
-use crate::losses;
+use crate::hold::losses;
 use crate::names::{self, Skipped};
 use crate::options::Options;
+use crate::plan::visit::Visit;
 use crate::step::Step;
 use crate::tree::{Trees, ancestors};
-use crate::visit::Visit;
 
 /// What to transfer, create and delete.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

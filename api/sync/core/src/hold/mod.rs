@@ -1,0 +1,3 @@
+//! Decides which steps wait.
+
+pub(crate) mod losses;
