@@ -11,8 +11,8 @@ use api_ops::meta::table::connector::{ActionKind, DeletedFiles, Direction, RunMo
 use api_ops::meta::table::item::{Checksum, ItemId, Parent};
 use api_ops::meta::table::save::SaveSign;
 use api_sync_core::{
-    Arrangement, Base, BaseFile, Local, NameProblem, Options, Remote, RemoteFile, Skipped, Step,
-    Trees, arrange, is_mass_deletion, is_within, leave_out_names, split,
+    Arrangement, Base, BaseFile, Choice, Local, NameProblem, Options, Remote, RemoteFile, Skipped,
+    Step, Trees, arrange, is_mass_deletion, is_within, leave_out_names, split,
 };
 use node_base::{NamePolicy, Sha256};
 
@@ -191,11 +191,11 @@ impl Planner {
         let mut trees = trees(&snapshot, source);
         trees.leave_out(|path| is_within(&out, path));
         decision.skipped.extend(source.problems.clone());
-        let options = self.options(policy, stuck);
+        let options = self.options(policy, &stuck);
         let skipped = leave_out_names(&mut trees, &options);
         self.note_skipped(skipped, &snapshot, &mut decision);
         let mut returns = self.find_returns(departed, &snapshot, source, &mut trees);
-        decision.returns = take_ready(&mut returns, &snapshot, &options.stuck);
+        decision.returns = take_ready(&mut returns, &snapshot, &stuck);
         if !decision.returns.is_empty() && self.mode != RunMode::DryRun {
             return (snapshot, decision);
         }
@@ -216,7 +216,7 @@ impl Planner {
             out.extend(returns.into_keys().filter(|path| !upwards(path).any(is_deleted)));
         }
         trees.leave_out(|path| is_within(&out, path));
-        self.plan(trees, options, &snapshot, &mut decision);
+        self.plan(&trees, options, &snapshot, &mut decision);
         // A folder with excluded files stays, and its record keeps it from being imported again.
         decision.steps.retain(|step| {
             !matches!(step, Step::DeleteLocalFolder { .. })
@@ -261,7 +261,7 @@ impl Planner {
         returns
     }
 
-    fn options(&self, policy: NamePolicy, stuck: BTreeSet<String>) -> Options {
+    fn options(&self, policy: NamePolicy, stuck: &BTreeSet<String>) -> Options {
         Options {
             policy,
             // Under the other policy, the share cannot have two such names anyway.
@@ -277,9 +277,8 @@ impl Planner {
             detects_unmounts: false,
             has_trash: false,
             last_scan: Some(i64::MIN),
-            held: BTreeSet::new(),
-            refused: BTreeSet::new(),
-            stuck,
+            choices: stuck.iter().map(|id| (id.clone(), Choice::Wait)).collect(),
+            waiting: BTreeSet::new(),
         }
     }
 
@@ -397,27 +396,22 @@ impl Planner {
         }
     }
 
-    fn plan(
-        &self,
-        trees: Trees,
-        mut options: Options,
-        snapshot: &Snapshot,
-        decision: &mut Decision,
-    ) {
+    fn plan(&self, trees: &Trees, options: Options, snapshot: &Snapshot, decision: &mut Decision) {
         let DeletedFiles { at_source, in_share } = snapshot.recently_deleted;
         // An export has a record of a missing item only if a merge has withheld it.
         let holds_all = self.is_merging || self.direction == Direction::Export;
-        if self.has_held_deletions || holds_all || continues_mass_deletion(&trees, in_share) {
-            options.held = trees.base.values().map(|base| base.id().to_owned()).collect();
+        let mut earlier = BTreeSet::new();
+        if self.has_held_deletions || holds_all || continues_mass_deletion(trees, in_share) {
+            earlier = trees.base.values().map(|base| base.id().to_owned()).collect();
         }
         let synced = trees.base.values().filter(|base| !base.is_folder()).count();
         let is_share_empty = trees.remote.values().all(Remote::is_folder);
         let confirmed = self
             .mode
             .confirmed_files()
-            .map(|files| (files.saturating_sub(at_source.saturating_add(in_share)), trees.clone()));
-        let expired = snapshot.expired_paths(&trees);
-        let mut plan = api_sync_core::plan(trees, &options);
+            .map(|files| files.saturating_sub(at_source.saturating_add(in_share)));
+        let expired = snapshot.expired_paths(trees);
+        let mut plan = api_sync_core::plan(trees, &options, earlier);
         let is_file_deletion = |step: &&Step| matches!(step, Step::DeleteLocalFile { .. });
         let doomed = plan.steps.iter().filter(is_file_deletion).count();
         let is_too_many = doomed.saturating_add(at_source as usize) > SOURCE_DELETIONS_MAX;
@@ -427,17 +421,21 @@ impl Planner {
                 .iter()
                 .any(|step| is_file_deletion(&step) && expired.contains(step.path()))
             || is_mass_deletion(doomed, synced.saturating_sub(doomed), is_share_empty);
-        let mut held = (plan.held_files + if is_suspect { doomed } else { 0 }) as u64;
-        decision.held = snapshot.held_files(&plan.held);
+        let mut held = (plan.held.files + if is_suspect { doomed } else { 0 }) as u64;
+        decision.held = snapshot.held_files(&plan.held.paths);
         for step in plan.steps.iter().filter(|step| is_suspect && is_file_deletion(step)) {
             decision.held.insert((ActionKind::DeleteAtSource, step.path().to_owned()));
         }
         // A confirmation covers what the administrator was shown. Level 2 stores no lists.
-        if let Some((_, trees)) = confirmed.filter(|(files, _)| held <= *files)
+        if confirmed.is_some_and(|files| held <= files)
             && (!snapshot.follows_saves || self.reviewed.covers(&decision.held))
         {
             decision.held.clear();
-            plan = api_sync_core::plan(trees, &Options { accept_deletions: true, ..options });
+            plan = api_sync_core::plan(
+                trees,
+                &Options { accept_deletions: true, ..options },
+                BTreeSet::new(),
+            );
             held = 0;
         } else if is_suspect {
             let is_deletion = |step: &Step| {
@@ -456,7 +454,7 @@ impl Planner {
         }
         let message =
             "It is missing at the source. Its deletion in ScaiDrive waits for confirmation.";
-        decision.skipped.extend(plan.held.into_iter().map(|path| (path, message.to_owned())));
+        decision.skipped.extend(plan.held.paths.into_iter().map(|path| (path, message.to_owned())));
         decision.held_deletions = held;
         self.note_skipped(plan.skipped, snapshot, decision);
         self.keep_direction(plan.steps, decision);

@@ -1,28 +1,36 @@
-//! The sync planner: compares three trees and returns the steps that reconcile them.
+//! Decides what a sync does. It compares three trees: the local folder, the server's folder, and
+//! the base, which is their common state after the last sync.
 //!
-//! The trees are the local folder, the server's folder, and the base: their common state after the
-//! last sync. An edit wins over a deletion, conflicting edits are both kept, and an item that could
-//! not be read never counts as deleted.
+//! [`decide`] turns a [`Snapshot`] into a [`Decision`] in three stages:
 //!
-//! The client calls it in passes. Each begins with [`leave_out_names`]; [`possible_copies`] then
-//! asks what is needed to identify renamed items, and [`arrange`] plans the moves. In a pass
-//! without moves, [`questions`] asks which contents are equal and [`plan`] decides the rest. The
-//! same trees always give the same plan. [`departures`] and [`Lineage`] find the items whose
-//! restrictions a step must carry over. The trees may be partial: [`select`] chooses the folders
-//! that they must hold. [`crossings`] plans the moves between several synced folders.
+//! 1. *Identify* finds which local entry is which synced item.
+//! 2. *Plan* proposes either moves or everything else, with the origin of each upload.
+//! 3. *Hold* takes out the steps that have to wait, and gives a [`Hold`] for each reason.
+//!
+//! An edit wins over a deletion, conflicting edits are both kept, and an item that could not be
+//! read never counts as deleted. The same snapshot and [`Facts`] always give the same decision. The
+//! trees may be partial: [`select`] chooses the folders that they must hold.
+//!
+//! The connectors have no local disk, and call the middle stage alone: [`arrange`], then [`plan`].
 //! [`plan_copy`] decides about the files that a directory had before its first pass.
 //!
 //! Never here: I/O, a clock, HTTP.
 
+mod attempts;
+mod decide;
+mod decision;
 mod existing;
+mod facts;
 mod hold;
 mod identify;
 mod name_proposal;
 mod names;
+mod notes;
 mod options;
 mod plan;
 mod relocation;
 mod slices;
+mod snapshot;
 mod step;
 mod trash_limit;
 mod tree;
@@ -30,30 +38,48 @@ mod tree;
 #[cfg(test)]
 mod tests;
 
+pub use attempts::Attempts;
+pub use decide::{Decided, Knowledge, decide};
+pub use decision::{
+    Action, Contents, Correction, Decision, FolderMoves, Notice, Restoration, SaveCopy, TakeBack,
+    Transfer,
+};
 pub use existing::{
     CopiedFile, CopyPlan, ExistingCopy, ItemPlace, KnownItem, KnownVersion, ShareHistory, plan_copy,
 };
-pub use hold::losses::{is_mass_deletion, series_delay_ms};
-pub use identify::departures::{Cause, Departure, Stage, departures};
+pub use facts::{AccessChange, Facts, Presence, SourceRestrictions};
+pub use hold::losses::{HeldDeletions, is_mass_deletion};
+pub use hold::questions::{
+    Drag, DragEnd, DragKind, MovePolicy, OpenQuestion, QuestionRecord, Questions, answer, digest,
+};
+pub use hold::series::Series;
+pub use hold::siblings::{Review, Suspects};
+pub use hold::{Hold, OpenChange, Reason, Unsynced};
+pub use identify::departures::{Cause, Departure, Stage};
 pub use identify::evidence::{Evidence, evidence};
-pub use identify::matching::{companions, is_draft_of, possible_copies};
+pub use identify::matching::{is_draft_of, possible_copies};
 pub use identify::rename_log::RenameLog;
-pub use identify::similarity::{Pieces, possible_successors};
+pub use identify::similarity::Pieces;
 pub use name_proposal::propose_name;
-pub use names::{Folding, NameProblem, Skipped, folded, leave_out_names};
-pub use options::Options;
-pub use plan::ambiguities::{Ambiguity, ambiguities, moved_and_saved};
-pub use plan::carried::{CarriedChange, carried_changes};
-pub use plan::content_checks::{Compare, Question, questions};
-pub use plan::crossings::{BaseMove, Crossing, Crossings, crossings, parked_name, split_mount};
+pub use names::{
+    CONFLICT_MARK, Folding, IGNORE_FILE, NameProblem, Skipped, folded, leave_out_names, normalised,
+};
+pub use notes::{DepartureRecord, Mark, MovedItem, NoteRow, Notes};
+pub use options::{Choice, Options};
+pub use plan::content_checks::{Compare, ContentCheck};
+pub use plan::crossings::{BaseMove, Crossing, parked_name};
 pub use plan::moves::{Arrangement, ItemIdentity, StepSubject, arrange};
-pub use plan::predecessors::Lineage;
+pub use plan::origins::{Declarations, Origin, Original, Origins};
 pub use plan::{Plan, plan};
 pub use relocation::{DeletedFile, RELOCATION_MS, SentDeletion, relocated, sent_deletions};
 pub use slices::{Deferred, Slices, fingerprint, select};
+pub use snapshot::{
+    Arrival, Folder, Mounting, Nominations, Observation, Pass, SharedFile, Snapshot, TakenOut,
+    is_mount_id,
+};
 pub use step::{Replaced, Step};
 pub use trash_limit::{TRASH_BYTES_MAX, trash_excess, trash_yield};
 pub use tree::{
-    Base, BaseFile, Inode, Local, LocalFile, Remote, RemoteFile, Stamp, Trees, is_within, join,
-    rebased, rename, split,
+    Base, BaseFile, Chunk, Inode, Local, LocalFile, Remote, RemoteFile, Stamp, Trees, chain,
+    changed_locally, is_edited, is_within, join, rebased, rename, split,
 };

@@ -1,12 +1,18 @@
 //! Skips items whose names the other side cannot store, without treating them as deleted.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{Name, NamePolicy};
+use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 use crate::options::Options;
 use crate::tree::{Base, Remote, Trees, below, current, join, split};
 
+/// The name of a file with patterns for what is not synced.
+pub const IGNORE_FILE: &str = ".scaidriveignore";
+/// Starts the mark in the name of a conflict copy.
+pub const CONFLICT_MARK: &str = " (conflict of ";
 /// Marks a name that is only held until the item moves on or is deleted.
 pub(crate) const TEMPORARY: &str = " (moved aside by sync)";
 
@@ -263,4 +269,13 @@ pub fn folded(path: &str) -> String {
 /// Returns a key that is equal for colliding paths.
 pub(crate) fn key(path: &str, folding: impl Into<Folding>) -> String {
     folding.into().key(path)
+}
+
+/// Returns a text in the Unicode form that the server stores.
+pub fn normalised(text: &str) -> Cow<'_, str> {
+    if text.is_ascii() || is_nfc(text) {
+        text.into()
+    } else {
+        text.nfc().collect::<String>().into()
+    }
 }

@@ -1,6 +1,6 @@
 //! What the planner needs to know besides the trees.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::NamePolicy;
 
@@ -31,17 +31,46 @@ pub struct Options {
     pub has_trash: bool,
     /// When the previous scan began, in nanoseconds since 1970.
     pub last_scan: Option<i64>,
-    /// [`crate::Plan::held_ids`] of the previous plan. They stay held until they are confirmed.
-    pub held: BTreeSet<String>,
-    /// Ids whose move the server refused. They are moved back locally.
-    pub refused: BTreeSet<String>,
-    /// Ids whose move cannot be made now. They are left as they are on both sides.
-    pub stuck: BTreeSet<String>,
+    /// By id.
+    pub choices: BTreeMap<String, Choice>,
+    /// Paths of items that are on their way to or from a place outside the trees. They are left as
+    /// they are, like those with [`Choice::Wait`].
+    pub waiting: BTreeSet<String>,
+}
+
+/// Where an item goes that the two sides have in different places. A later variant overrides an
+/// earlier one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Choice {
+    /// Its local move wins, even if the server has moved it too.
+    Local,
+    /// Its local move is undone.
+    Server,
+    /// It is left as it is on both sides.
+    Wait,
 }
 
 impl Options {
+    pub fn choose(&mut self, id: &str, choice: Choice) {
+        let known = self.choices.entry(id.to_owned()).or_insert(choice);
+        *known = choice.max(*known);
+    }
+
+    pub(crate) fn has_choice(&self, id: &str, choice: Choice) -> bool {
+        self.choices.get(id) == Some(&choice)
+    }
+
+    /// Returns the ids whose move waits.
+    pub(crate) fn stuck(&self) -> impl Iterator<Item = &str> {
+        self.choices.iter().filter(|it| *it.1 == Choice::Wait).map(|it| it.0.as_str())
+    }
+
+    pub(crate) fn local_folding(&self) -> Folding {
+        Folding::new(self.folds_case, self.folds_fully)
+    }
+
     /// The policy under which two names cannot be siblings on one side or the other.
     pub(crate) fn collision_policy(&self) -> Folding {
-        Folding::new(self.folds_case, self.folds_fully).max(self.policy.into())
+        self.local_folding().max(self.policy.into())
     }
 }

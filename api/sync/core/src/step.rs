@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use node_base::{Sha256, Timestamp};
 
-use crate::tree::{RemoteFile, Stamp};
+use crate::tree::{RemoteFile, Stamp, split};
 
 /// The file on the server that an upload is a new version of.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -117,6 +117,51 @@ impl Step {
             executable: file.executable,
             over,
         }
+    }
+
+    /// Returns the path of the item that must be left alone for the step not to be made.
+    pub(crate) fn subject(&self) -> &str {
+        if let Self::KeepBeside { from, .. } = self { from } else { self.path() }
+    }
+
+    pub(crate) fn sends_new_item(&self) -> bool {
+        matches!(self, Self::Upload { replaces: None, .. } | Self::MakeRemoteFolder { .. })
+    }
+
+    /// Returns the id of the folder that it takes to another parent on the server.
+    pub(crate) fn moved_folder(&self) -> Option<&str> {
+        let Self::MoveRemote { from, to, id, is_folder: true, .. } = self else { return None };
+        (split(from).0 != split(to).0).then_some(id.as_str())
+    }
+
+    /// Returns whether it neither creates, moves nor deletes an item, apart from a conflict copy.
+    pub(crate) fn concerns_only_content(&self) -> bool {
+        matches!(
+            self,
+            Self::Upload { replaces: Some(_), .. }
+                | Self::Download { .. }
+                | Self::KeepBeside { .. }
+                | Self::Adopt { .. }
+                | Self::MarkLocal { .. }
+                | Self::MarkRemote { .. }
+                | Self::Forget { .. }
+        )
+    }
+
+    /// Returns a move or a new folder with other paths.
+    #[must_use]
+    pub fn with_paths(&self, convert: impl Fn(&str) -> String) -> Self {
+        let mut step = self.clone();
+        match &mut step {
+            Self::MoveLocal { from, to, .. } | Self::MoveRemote { from, to, .. } => {
+                (*from, *to) = (convert(from), convert(to));
+            }
+            Self::MakeLocalFolder { path, .. } | Self::MakeRemoteFolder { path } => {
+                *path = convert(path);
+            }
+            _ => {}
+        }
+        step
     }
 
     /// Returns the affected path; for a move, its destination.

@@ -35,11 +35,18 @@ pub struct Stamp {
     pub inode: Inode,
 }
 
+/// A piece of a file's content.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Chunk {
+    pub hash: Sha256,
+    pub size: u32,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LocalFile {
     pub stamp: Stamp,
     pub executable: bool,
-    /// The result of a comparison that [`crate::questions`] requested.
+    /// The result of what a [`crate::ContentCheck`] asked for.
     pub same_as_base: Option<bool>,
     pub same_as_remote: Option<bool>,
 }
@@ -165,19 +172,21 @@ pub struct Trees {
     /// exist locally and are left out. The root is the empty path. A bound that is too low only
     /// makes the deletion guard hold more.
     pub omitted: BTreeMap<String, usize>,
-    /// Missing paths that a tool can restore or whose content the share has elsewhere, or folders
-    /// above them. The deletion guard does not count them.
-    pub regenerated: BTreeSet<String>,
-    /// Paths of items that are on their way to or from a place outside these trees. They are left
-    /// as they are, like [`crate::Options::stuck`].
-    pub waiting: BTreeSet<String>,
-    /// Ids whose local move wins even if the server has moved them too.
-    pub insisted: BTreeSet<String>,
     /// The local side is known never to number its items again.
     pub keeps_numbers: bool,
 }
 
 impl Trees {
+    /// Returns the base entries whose path has no local item.
+    pub fn missing(&self) -> impl Iterator<Item = (&String, &Base)> {
+        self.base.iter().filter(|it| !self.local.contains_key(it.0))
+    }
+
+    /// Returns the paths on the server, by id.
+    pub fn remote_paths(&self) -> BTreeMap<&str, &str> {
+        self.remote.iter().map(|(path, remote)| (remote.id(), path.as_str())).collect()
+    }
+
     /// Replaces each local executable bit with that of the base, or else the server's.
     pub(crate) fn ignore_marks(&mut self) {
         for (path, local) in &mut self.local {
@@ -207,9 +216,23 @@ impl Trees {
 
     /// Whether no remote item below a folder is left out.
     pub(crate) fn shows_all_below(&self, path: &str) -> bool {
-        // `0` is the character after `/`.
-        self.left_there.range(format!("{path}/")..format!("{path}0")).next().is_none()
+        !has_below(&self.left_there, path)
     }
+}
+
+/// A base stamp is one nanosecond late when only its content has to be compared again.
+pub fn is_edited(was: Stamp, now: Stamp) -> bool {
+    (was.size, was.inode) != (now.size, now.inode) || was.modified.abs_diff(now.modified) > 1
+}
+
+/// Returns the paths at or below which the disk differs from the base.
+pub fn changed_locally(trees: &Trees) -> BTreeSet<&str> {
+    let is_changed = |(path, now): &(&String, &Local)| match (trees.base.get(*path), now) {
+        (Some(Base::File(was)), Local::File(now)) => is_edited(was.stamp, now.stamp),
+        (was, _) => was.is_none_or(|it| it.inode() != now.inode()),
+    };
+    let changed = trees.local.iter().filter(is_changed).map(|it| it.0);
+    changed.chain(trees.missing().map(|it| it.0)).flat_map(|path| chain(path)).collect()
 }
 
 /// Whether the local file is unchanged since its last sync.
@@ -254,6 +277,17 @@ pub fn rebased(paths: &BTreeMap<String, Option<String>>, path: &str) -> Option<S
 /// The folders above a path, outermost first.
 pub(crate) fn ancestors(path: &str) -> impl Iterator<Item = &str> {
     path.match_indices('/').map(|(at, _)| &path[..at])
+}
+
+/// Returns a path and those above it, outermost first, without the root.
+pub fn chain(path: &str) -> impl Iterator<Item = &str> {
+    ancestors(path).chain([path]).filter(|path| !path.is_empty())
+}
+
+/// Whether one of `paths` is inside a folder.
+pub(crate) fn has_below(paths: &BTreeSet<String>, folder: &str) -> bool {
+    // `0` is the character after `/`.
+    paths.range(format!("{folder}/")..format!("{folder}0")).next().is_some()
 }
 
 /// The entries at and below a path.

@@ -1,4 +1,4 @@
-//! The deletion guard: holds local deletions that look like an accident.
+//! Finds the local deletions that look like an accident.
 //!
 //! An unmounted disk, an old backup in the folder's place and a mistyped `rm` all look like many
 //! deletions. Only those deletions wait for confirmation. Deletions that come from the server are
@@ -6,67 +6,150 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::Steps;
+use super::questions::digest;
 use crate::options::Options;
-use crate::plan::{Phase, Plan};
 use crate::step::Step;
-use crate::tree::{Base, Local, Remote, Trees, ancestors, below, current, is_within};
+use crate::tree::{Base, Local, Remote, Trees, ancestors, below, chain, current, is_within};
 
 /// This many files may always be deleted, unless nothing is left.
-const FEW: usize = 20;
+pub(super) const FEW: usize = 20;
 /// A folder may be emptied of this many files, if it cannot be the mount point of a missing disk.
 const EMPTIED_MAX: usize = 200;
-/// How long a series of more than a few deletions must not grow before it is sent.
-const SERIES_QUIET_MS: i64 = 60_000;
 
 /// Version control systems prune their own files in bulk.
 const REPOSITORIES: [&str; 4] = [".git", ".hg", ".jj", ".svn"];
 
-/// Moves the suspicious deletions out of `steps`, and drops the steps that depend on them.
-pub(crate) fn hold(trees: &Trees, options: &Options, steps: &mut Vec<(Phase, Step)>) -> Plan {
-    let mut plan = Plan::default();
-    let is_deletion = |(_, step): &(Phase, Step)| matches!(step, Step::DeleteRemote { .. });
-    if options.accept_deletions || !steps.iter().any(is_deletion) {
-        return plan;
+/// Local deletions that wait.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct HeldDeletions {
+    /// The topmost paths.
+    pub paths: Vec<String>,
+    pub files: usize,
+    /// The ids of all items, at any depth.
+    pub ids: BTreeSet<String>,
+    /// Nothing is synced, because the folder looks like the mount point of a missing disk.
+    pub is_paused: bool,
+}
+
+impl HeldDeletions {
+    /// Identifies the set of items.
+    pub fn digest(&self) -> String {
+        digest(self.ids.iter().map(String::as_str))
     }
-    let lost = lost_files(trees);
-    let replaced = replaced_folders(trees, options, &lost);
-    let is_recent = |path: &&str| {
-        !options.held.contains(trees.base[*path].id()) && !is_managed_by_tool(trees, path)
-    };
-    let recent: Vec<&str> = lost.iter().copied().filter(is_recent).collect();
-    plan.lost_files = recent.iter().map(|path| (*path).to_owned()).collect();
-    let (remaining, is_empty) = (kept(trees, ""), !has_file(trees, ""));
-    let is_all = options.other_folder || is_mass_deletion(recent.len(), remaining, is_empty);
-    let mut scopes = emptied_folders(trees, options, &recent);
-    scopes.extend(replaced.iter().cloned());
-    let is_suspect = |path: &str, id: &str| {
-        let is_exempt = !options.other_folder && is_managed_by_tool(trees, path);
-        options.held.contains(id) || !is_exempt && (is_all || is_within(&scopes, path))
-    };
-    let mut held_paths = BTreeSet::new();
-    for path in lost.into_iter().filter(|path| is_suspect(path, trees.base[*path].id())) {
-        plan.held_files += 1;
-        plan.held_ids.insert(trees.base[path].id().to_owned());
-        held_paths.extend(ancestors(path).chain([path]));
+}
+
+/// What a plan deletes on the server.
+pub(crate) struct Losses<'t> {
+    pub(super) trees: &'t Trees,
+    options: Options,
+    files: Vec<&'t str>,
+    /// The paths and ids of the deletions, including those of folders.
+    deletions: Vec<(String, String)>,
+}
+
+/// What is known about some of the losses beforehand.
+#[derive(Clone, Default)]
+pub(crate) struct Leniency {
+    /// The paths at and below which nothing counts.
+    pub(crate) exempt: BTreeSet<String>,
+    /// The ids that were held before. They stay held until they are confirmed.
+    pub(crate) held: BTreeSet<String>,
+    /// The ids on a disk that is gone together with its mount point.
+    pub(crate) unmounted: BTreeSet<String>,
+}
+
+impl Leniency {
+    pub(super) fn is_held(&self, id: &str) -> bool {
+        self.held.contains(id) || self.unmounted.contains(id)
     }
-    let mut waiting = BTreeSet::new();
-    for (_, step) in steps.iter() {
-        if let Step::DeleteRemote { path, id, .. } = step
-            && (held_paths.contains(path.as_str()) || is_suspect(path, id))
-        {
-            plan.held_ids.insert(id.clone());
-            waiting.insert(path.clone());
+}
+
+#[derive(Default)]
+pub(crate) struct Verdict<'t> {
+    pub(super) held: HeldDeletions,
+    pub(super) counted: Vec<&'t str>,
+    /// They are held because they complete a mass deletion of several rounds.
+    pub(super) is_series: bool,
+    /// The folders that may be mount points without their disks.
+    replaced: BTreeSet<String>,
+    /// The paths at and below which nothing is done.
+    waiting: BTreeSet<String>,
+}
+
+impl<'t> Losses<'t> {
+    pub(crate) fn of(trees: &'t Trees, options: &Options, steps: &[Step]) -> Self {
+        let deletion = |step: &Step| match step {
+            Step::DeleteRemote { path, id, .. } => Some((path.clone(), id.clone())),
+            _ => None,
+        };
+        let unconfirmed = steps.iter().take_while(|_| !options.accept_deletions);
+        let deletions = Vec::from_iter(unconfirmed.filter_map(deletion));
+        let files = if deletions.is_empty() { Vec::new() } else { lost_files(trees) };
+        Self { trees, options: options.clone(), files, deletions }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.deletions.is_empty()
+    }
+
+    fn is_exempt(&self, leniency: &Leniency, path: &str) -> bool {
+        is_within(&leniency.exempt, path) || is_in_repository(self.trees, path)
+    }
+
+    /// Returns the files that were neither held before nor removed by a tool.
+    pub(super) fn counted(&self, leniency: &Leniency) -> Vec<&'t str> {
+        let counts = |path: &&str| {
+            !leniency.is_held(self.trees.base[*path].id()) && !self.is_exempt(leniency, path)
+        };
+        self.files.iter().copied().filter(counts).collect()
+    }
+
+    pub(crate) fn judge(&self, leniency: &Leniency, is_series: bool) -> Verdict<'t> {
+        let Self { trees, options, .. } = self;
+        if self.is_empty() {
+            return Verdict::default();
         }
+        let mut replaced = replaced_folders(trees, options, &self.files);
+        replaced.retain(|folder| !self.is_exempt(leniency, folder));
+        let (counted, is_empty) = (self.counted(leniency), !has_file(trees, ""));
+        let is_all =
+            options.other_folder || is_mass_deletion(counted.len(), kept(trees, ""), is_empty);
+        let scopes = &emptied_folders(trees, options, &counted) | &replaced;
+        let is_suspect = |path: &str, id: &str| {
+            let is_exempt = !options.other_folder && self.is_exempt(leniency, path);
+            leniency.is_held(id)
+                || is_series && counted.binary_search(&path).is_ok()
+                || !is_exempt && (is_all || is_within(&scopes, path))
+        };
+        let (mut held, mut above) = (HeldDeletions::default(), BTreeSet::new());
+        for &path in self.files.iter().filter(|path| is_suspect(path, trees.base[**path].id())) {
+            held.files += 1;
+            held.ids.insert(trees.base[path].id().to_owned());
+            above.extend(chain(path));
+        }
+        let mut waiting = BTreeSet::new();
+        for (path, id) in &self.deletions {
+            if above.contains(path.as_str()) || is_suspect(path, id) {
+                held.ids.insert(id.clone());
+                waiting.insert(path.clone());
+            }
+        }
+        let is_top = |path: &&String| !ancestors(path).any(|folder| waiting.contains(folder));
+        held.paths = waiting.iter().filter(is_top).cloned().collect();
+        // Nothing is downloaded into what may be the empty mount point of a missing disk.
+        held.is_paused = options.other_folder && is_empty;
+        waiting.extend(replaced.iter().filter(|path| !has_file(trees, path)).cloned());
+        Verdict { held, counted, is_series, replaced, waiting }
     }
-    let is_top = |path: &&String| !ancestors(path).any(|folder| waiting.contains(folder));
-    plan.held = waiting.iter().filter(is_top).cloned().collect();
-    // Nothing is downloaded into what may be the empty mount point of a missing disk.
-    plan.is_paused = options.other_folder && is_empty;
-    waiting.extend(replaced.iter().filter(|path| !has_file(trees, path)).cloned());
-    steps.retain(|(_, step)| {
-        !plan.is_paused && !is_within(&waiting, step.path()) && !replaced.contains(step.path())
-    });
-    plan
+}
+
+impl Verdict<'_> {
+    pub(crate) fn apply(self, steps: &mut Steps) -> HeldDeletions {
+        steps.withhold(&self.waiting);
+        steps.take_out(|step| self.held.is_paused || self.replaced.contains(step.path()));
+        self.held
+    }
 }
 
 /// The entries at and below a folder, which may be the root.
@@ -107,23 +190,16 @@ fn kept(trees: &Trees, folder: &str) -> usize {
     omitted(trees, folder) + files.filter(|(path, _)| is_file_here(trees, path)).count()
 }
 
-fn is_managed_by_tool(trees: &Trees, path: &str) -> bool {
-    is_within(&trees.regenerated, path)
-        || ancestors(path).any(|folder| {
-            REPOSITORIES.contains(&crate::tree::split(folder).1) && has_file(trees, folder)
-        })
+fn is_in_repository(trees: &Trees, path: &str) -> bool {
+    ancestors(path).any(|folder| {
+        REPOSITORIES.contains(&crate::tree::split(folder).1) && has_file(trees, folder)
+    })
 }
 
 /// Returns whether deletions on one side need confirmation: the side has no file left, or more than
 /// a few and more than half of its synced files are gone.
 pub fn is_mass_deletion(lost: usize, kept: usize, is_empty: bool) -> bool {
     lost > 0 && is_empty || lost > FEW && lost > kept
-}
-
-/// Returns how much longer the deletions of a series wait, which has `files` and last grew
-/// `quiet_ms` ago. It may be the start of a move to another disk.
-pub fn series_delay_ms(files: usize, quiet_ms: i64) -> Option<i64> {
-    (files > FEW && (0..SERIES_QUIET_MS).contains(&quiet_ms)).then(|| SERIES_QUIET_MS - quiet_ms)
 }
 
 /// Folders that are still there and lost all their files, more than tidying up explains.
@@ -151,7 +227,6 @@ fn replaced_folders(trees: &Trees, options: &Options, lost: &[&str]) -> BTreeSet
             was.number != 0
                 && !was.may_be(*now)
                 && options.last_scan.is_none_or(|scan| now.born < scan)
-                && !is_managed_by_tool(trees, folder)
                 && kept(trees, folder) == 0
         }
         (_, _) => false,

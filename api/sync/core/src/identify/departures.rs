@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::identify::matching::{Matching, is_backup_path};
-use crate::options::Options;
-use crate::tree::{Base, Local, Remote, Trees, ancestors, current, is_within};
+use crate::tree::{Base, Local, Remote, ancestors, current, is_within};
 
 /// How a local entry and its item on the server came apart. Stored: append only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -66,9 +65,9 @@ impl Departure {
     }
 }
 
-/// Returns the departures that the trees show. The caller stores them before the base changes.
-pub fn departures(trees: &Trees, options: &Options) -> Vec<Departure> {
-    let matching = Matching::of(trees, options);
+/// Returns the departures that the trees show.
+pub(crate) fn departures(matching: &Matching<'_>) -> Vec<Departure> {
+    let trees = matching.trees;
     let moved: BTreeMap<&str, &str> = matching.pairs().map(|(local, base)| (base, local)).collect();
     let (mut found, mut by_id) = (Vec::new(), None::<BTreeMap<&str, &Remote>>);
     for (path, base) in trees.base.iter().filter(|(_, base)| !base.id().is_empty()) {

@@ -65,7 +65,7 @@ fn unmatched_pairs(mut matching: Matching<'_>) -> Vec<(String, String)> {
 }
 
 /// Returns the new local files that are backups or drafts of the one at `path`.
-pub fn companions<'t>(trees: &'t Trees, path: &str) -> Vec<&'t str> {
+pub(crate) fn companions<'t>(trees: &'t Trees, path: &str) -> Vec<&'t str> {
     let (folder, name) = split(path);
     let stem = name.rsplit_once('.').filter(|it| !it.0.is_empty()).map_or(name, |it| it.0);
     let starts =
@@ -87,7 +87,7 @@ pub fn companions<'t>(trees: &'t Trees, path: &str) -> Vec<&'t str> {
 /// Which base entry each local entry is.
 #[derive(Clone)]
 pub(crate) struct Matching<'a> {
-    trees: &'a Trees,
+    pub(crate) trees: &'a Trees,
     policy: names::Folding,
     /// If two spellings of a name can exist side by side here: when the previous scan began.
     spellings_since: Option<i64>,

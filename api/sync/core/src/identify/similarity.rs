@@ -13,8 +13,7 @@ use zip::ZipArchive;
 
 use crate::identify::departures::Departure;
 use crate::identify::matching::Matching;
-use crate::options::Options;
-use crate::tree::{Base, Local, Trees, ancestors, split};
+use crate::tree::{Base, BaseFile, Local, ancestors, split};
 
 /// Content is compared in lines, and longer lines in pieces of this length.
 const PIECE_BYTES: usize = 64;
@@ -116,13 +115,12 @@ impl Pieces {
 
 /// Returns the new files that a vanished restricted file may have become, with that file. Those in
 /// its own folder come first. A file that has its restrictions anyway is left out.
-pub fn possible_successors<'a>(
-    trees: &'a Trees,
-    options: &Options,
+pub(crate) fn possible_successors<'a>(
+    matching: &Matching<'a>,
     vanished: &'a [Departure],
     is_restricted: impl Fn(&str) -> bool,
-) -> impl Iterator<Item = (&'a Departure, Vec<&'a str>)> {
-    let matching = Matching::of(trees, options);
+) -> impl Iterator<Item = (&'a Departure, (&'a BaseFile, Vec<&'a str>))> {
+    let trees = matching.trees;
     let new = trees.local.iter().filter_map(|(path, local)| match local {
         Local::File(file) if matching.base_of(path).is_none() => {
             let above = ancestors(path).filter_map(|it| matching.base_of(it));
@@ -143,7 +141,7 @@ pub fn possible_successors<'a>(
         });
         let mut paths = Vec::from_iter(fitting.map(|it| it.0));
         paths.sort_by_key(|path| split(path).0 != split(&departure.path).0);
-        (!paths.is_empty()).then_some((departure, paths))
+        (!paths.is_empty()).then_some((departure, (was, paths)))
     })
 }
 

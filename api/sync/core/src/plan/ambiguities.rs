@@ -4,29 +4,29 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::identify::evidence::looks_unchanged;
 use crate::identify::matching::Matching;
-use crate::options::Options;
+use crate::options::{Choice, Options};
 use crate::plan::layout::{LOCAL, Layout, REMOTE};
 use crate::plan::moves::has_remote_moves;
-use crate::tree::{Base, BaseFile, Local, Stamp, Trees, below};
+use crate::tree::{Base, Local, below};
 
 /// An item with unsent content that the two sides have in different folders. That content follows
-/// the server, unless the item is in [`Trees::insisted`].
+/// the server, unless the item has [`Choice::Local`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ambiguity {
-    pub id: String,
+pub(crate) struct Ambiguity {
+    pub(crate) id: String,
     /// Its paths in the three trees.
-    pub local: String,
-    pub remote: String,
-    pub base: String,
+    pub(crate) local: String,
+    pub(crate) remote: String,
+    pub(crate) base: String,
     /// The user has moved it too.
-    pub is_contested: bool,
+    pub(crate) is_contested: bool,
 }
 
-pub fn ambiguities(trees: &Trees, options: &Options) -> Vec<Ambiguity> {
+pub(crate) fn ambiguities(matching: &Matching<'_>, options: &Options) -> Vec<Ambiguity> {
+    let trees = matching.trees;
     if !has_remote_moves(trees) {
         return Vec::new();
     }
-    let matching = Matching::of(trees, options);
     let is_unsent = |(path, local): (&String, &Local)| match (
         local,
         matching.base_of(path).map(|it| &trees.base[it]),
@@ -38,14 +38,14 @@ pub fn ambiguities(trees: &Trees, options: &Options) -> Vec<Ambiguity> {
         (_, was) => was.is_none(),
     };
     let here = BTreeMap::from_iter(matching.pairs().map(|it| (it.1, it.0)));
-    let there = BTreeMap::from_iter(trees.remote.iter().map(|(path, it)| (it.id(), path)));
+    let there = trees.remote_paths();
     let mut found = Vec::new();
-    for node in Layout::of(trees, &matching, &BTreeSet::new(), options).nodes {
+    for node in Layout::of(matching, &BTreeSet::new(), options).nodes {
         let is_contested = node.has_left_folder(LOCAL);
         if let ([Some(local), Some(remote)], Some(base)) = (&node.at, node.base)
             && local.parent != remote.parent
             && node.was_moved(REMOTE)
-            && !trees.insisted.contains(node.id)
+            && !options.has_choice(node.id, Choice::Local)
             && let Some(&remote) = there.get(node.id)
             && let local = here.get(base).copied().unwrap_or(base)
             && below(&trees.local, local).any(is_unsent)
@@ -55,21 +55,4 @@ pub fn ambiguities(trees: &Trees, options: &Options) -> Vec<Ambiguity> {
         }
     }
     found
-}
-
-/// Returns new base entries for the files that were moved and then saved. With its new
-/// inode, such a file is still recognized if it is renamed before its move can be made.
-pub fn moved_and_saved(trees: &Trees, options: &Options) -> Vec<(String, Base)> {
-    let update = |(local, path): (&str, &str)| {
-        let (Base::File(was), Local::File(now)) = (&trees.base[path], &trees.local[local]) else {
-            return None;
-        };
-        // The later time keeps it from passing for unchanged.
-        let modified =
-            was.stamp.modified.wrapping_add((was.stamp.modified == now.stamp.modified).into());
-        let stamp = Stamp { inode: now.stamp.inode, modified, ..was.stamp };
-        (local != path && stamp.inode != was.stamp.inode)
-            .then(|| (path.to_owned(), Base::File(BaseFile { stamp, ..was.clone() })))
-    };
-    Matching::of(trees, options).pairs().filter_map(update).collect()
 }

@@ -6,35 +6,28 @@
 use std::collections::BTreeSet;
 
 use crate::identify::matching::Matching;
-use crate::options::Options;
 use crate::step::Step;
-use crate::tree::{Base, Local, Remote, Trees, split};
+use crate::tree::{Base, Local, Remote, split};
 
 /// A file that the server has deleted, in a folder that is about to move there. Only its stamp is
 /// known to have changed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CarriedChange<'a> {
-    pub local: &'a str,
-    pub base: &'a str,
+pub(super) struct CarriedChange<'a> {
+    pub(super) local: &'a str,
+    pub(super) base: &'a str,
 }
 
 /// Returns the files that must be restored before the moves in `steps`. Those in a deleted folder
 /// are left out, because that stays whole in the trash.
-pub fn carried_changes<'a, 's>(
-    trees: &'a Trees,
-    options: &Options,
-    steps: impl IntoIterator<Item = &'s Step>,
+pub(super) fn carried_changes<'a>(
+    matching: &Matching<'a>,
+    steps: &[&Step],
 ) -> Vec<CarriedChange<'a>> {
-    let moved = BTreeSet::from_iter(steps.into_iter().filter_map(|step| match step {
-        Step::MoveRemote { from, to, id, is_folder: true, .. } if split(from).0 != split(to).0 => {
-            Some(id.as_str())
-        }
-        _ => None,
-    }));
+    let (trees, moved) =
+        (matching.trees, BTreeSet::from_iter(steps.iter().filter_map(|it| it.moved_folder())));
     if moved.is_empty() {
         return Vec::new();
     }
-    let matching = Matching::of(trees, options);
     let there = BTreeSet::from_iter(trees.remote.values().map(Remote::id));
     let base_of = |local: &'a str| trees.base.get_key_value(matching.base_of(local)?);
     let change = |(local, now): (&'a String, &Local)| {

@@ -1,4 +1,4 @@
-//! Lists the content comparisons that the caller must make, because the planner does no I/O.
+//! Lists the comparisons of content that a plan needs.
 
 use crate::tree::{Base, Local, Remote, Trees, current};
 
@@ -11,15 +11,15 @@ pub enum Compare {
     Remote,
 }
 
-/// One comparison. The caller stores its result in the local file's `same_as_…`.
+/// One comparison. Its result goes into the local file's `same_as_…`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Question {
+pub struct ContentCheck {
     pub path: String,
     pub with: Compare,
 }
 
 /// Files of different sizes need no comparison.
-pub fn questions(trees: &Trees) -> Vec<Question> {
+pub(crate) fn content_checks(trees: &Trees) -> Vec<ContentCheck> {
     let mut asked = Vec::new();
     for (path, local) in &trees.local {
         let Local::File(file) = local else { continue };
@@ -31,12 +31,12 @@ pub fn questions(trees: &Trees) -> Vec<Question> {
             continue;
         }
         if base.is_some_and(|base| base.stamp.size == file.stamp.size) {
-            asked.push(Question { path: path.clone(), with: Compare::Base });
+            asked.push(ContentCheck { path: path.clone(), with: Compare::Base });
         }
         if let Some(Remote::File(remote)) = trees.remote.get(path) {
             let changed = base.is_none_or(|base| !current(remote, base));
             if changed && remote.size == file.stamp.size {
-                asked.push(Question { path: path.clone(), with: Compare::Remote });
+                asked.push(ContentCheck { path: path.clone(), with: Compare::Remote });
             }
         }
     }

@@ -11,6 +11,7 @@ use crate::names::{TEMPORARY, folded};
 use crate::options::Options;
 use crate::plan::layout::{LOCAL, Layout, REMOTE, ROOT, Spot};
 use crate::plan::moves::{ItemIdentity, StepSubject, frozen};
+use crate::snapshot::Mounting;
 use crate::step::Step;
 use crate::tree::{Trees, ancestors, is_within, join, split};
 
@@ -41,17 +42,17 @@ pub struct BaseMove {
 
 /// Steps that do not depend on each other's success. Plan again after them, until there are none.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Crossings {
-    pub steps: Vec<Crossing>,
+pub(crate) struct Crossings {
+    pub(crate) steps: Vec<Crossing>,
     /// Each step stays in one mount: it creates a folder, takes an item out of one that leaves, or
     /// moves one that is recognized only by its contents.
-    pub is_preparation: bool,
-    /// The paths that belong to [`Options::stuck`].
-    pub frozen: BTreeSet<String>,
+    pub(crate) is_preparation: bool,
+    /// The paths that belong to the moves that wait.
+    pub(crate) frozen: BTreeSet<String>,
 }
 
 /// Returns a path's mount, and the path below it.
-pub fn split_mount(path: &str) -> (&str, &str) {
+pub(crate) fn split_mount(path: &str) -> (&str, &str) {
     path.split_once('/').unwrap_or((path, ""))
 }
 
@@ -61,10 +62,9 @@ pub fn parked_name(id: &str) -> String {
 }
 
 /// Plans the next steps. Each mount must be the same folder in all three trees.
-pub fn crossings(trees: &Trees, options: &Options) -> Crossings {
-    let matching = Matching::of(trees, options);
-    let frozen = frozen(trees, &matching, &options.stuck);
-    let layout = Layout::of(trees, &matching, &frozen, options);
+pub(crate) fn crossings(matching: &Matching<'_>, options: &Options) -> Crossings {
+    let (trees, frozen) = (matching.trees, frozen(matching, options.stuck(), &options.waiting));
+    let layout = Layout::of(matching, &frozen, options);
     let taken = [
         trees.local.keys().map(|path| folded(path)).collect(),
         trees.remote.keys().chain(&trees.left_there).map(|path| folded(path)).collect(),
@@ -85,6 +85,11 @@ pub fn crossings(trees: &Trees, options: &Options) -> Crossings {
 }
 
 impl Crossing {
+    /// Returns the item's path in the first synced folder, if it has one.
+    pub fn own_path(&self) -> Option<&str> {
+        self.paths.iter().map(|it| Mounting::Joint.locate(it)).find(|it| it.0 == 0).map(|it| it.1)
+    }
+
     fn source(&self) -> Option<&String> {
         match &self.step.as_ref()?.0 {
             Step::MoveLocal { from, .. } | Step::MoveRemote { from, .. } => Some(from),

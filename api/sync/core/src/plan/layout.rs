@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::identify::matching::Matching;
 use crate::names::{self, TEMPORARY};
-use crate::options::Options;
+use crate::options::{Choice, Options};
 use crate::tree::{Base, Inode, Local, Remote, Trees, current, is_within, split, untouched};
 
 /// The index of the synced folder itself.
@@ -86,7 +86,6 @@ pub(crate) struct Layout<'a> {
 impl<'a> Layout<'a> {
     /// Lays out everything that is not at or below a frozen path.
     pub(crate) fn of(
-        trees: &'a Trees,
         matching: &Matching<'a>,
         frozen: &BTreeSet<String>,
         options: &'a Options,
@@ -94,8 +93,8 @@ impl<'a> Layout<'a> {
         let root = Node { is_folder: true, is_shared: true, ..Node::default() };
         let policy = options.collision_policy();
         let mut layout = Self { nodes: vec![root], policy, options, marked: BTreeSet::new() };
-        layout.read(trees, matching, frozen);
-        layout.choose_targets(&trees.insisted);
+        layout.read(matching.trees, matching, frozen);
+        layout.choose_targets();
         layout.classify();
         layout.resolve_collisions();
         layout
@@ -161,13 +160,13 @@ impl<'a> Layout<'a> {
         Some(Spot { parent: *folders.get(folder)?, name: name.to_owned() })
     }
 
-    fn choose_targets(&mut self, insisted: &BTreeSet<String>) {
+    fn choose_targets(&mut self) {
         let mut movers = Vec::new();
         for (at, node) in self.nodes.iter_mut().enumerate() {
             let is_mover = node.is_on_both_sides()
                 && node.was_moved(LOCAL)
-                && (!node.was_moved(REMOTE) || insisted.contains(node.id))
-                && !self.options.refused.contains(node.id);
+                && (!node.was_moved(REMOTE) || self.options.has_choice(node.id, Choice::Local))
+                && !self.options.has_choice(node.id, Choice::Server);
             let side = if is_mover || node.at[REMOTE].is_none() { LOCAL } else { REMOTE };
             node.target = node.at[side].clone().unwrap_or_default();
             movers.extend(is_mover.then_some(at));
@@ -282,7 +281,8 @@ impl<'a> Layout<'a> {
                 there.name == node.target.name
                     && self.canonical(there.parent) == self.canonical(node.target.parent)
             });
-            let stays = has_name && (node.is_live || self.options.refused.contains(node.id));
+            let stays =
+                has_name && (node.is_live || self.options.has_choice(node.id, Choice::Server));
             (!stays, !node.is_shared)
         };
         let Some(winner) = group.iter().copied().min_by_key(rank) else { return };

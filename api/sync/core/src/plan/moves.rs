@@ -34,7 +34,7 @@ pub struct Arrangement {
     /// Moves and the folders that they need, then one [`Step::Rebase`]. A step builds on those
     /// before it, so the pass ends at a failure. Empty once all paths agree.
     pub steps: Vec<Step>,
-    /// For each step, the ids to add to [`Options::refused`] or [`Options::stuck`] if it fails.
+    /// For each step, the ids that need a [`crate::Choice`] if it fails.
     pub owners: Vec<Vec<String>>,
     /// One for each step except the last.
     pub subjects: Vec<StepSubject>,
@@ -44,13 +44,16 @@ pub struct Arrangement {
 
 /// Plans the moves. Call [`crate::plan`] only when there are none.
 pub fn arrange(trees: &Trees, options: &Options) -> Arrangement {
-    let matching = Matching::of(trees, options);
-    let frozen = frozen(trees, &matching, &options.stuck);
+    arrange_matched(&Matching::of(trees, options), options)
+}
+
+pub(crate) fn arrange_matched(matching: &Matching<'_>, options: &Options) -> Arrangement {
+    let (trees, frozen) = (matching.trees, frozen(matching, options.stuck(), &options.waiting));
     if !matching.has_moves() && !has_remote_moves(trees) {
         return Arrangement { frozen, ..Arrangement::default() };
     }
 
-    let mut layout = Layout::of(trees, &matching, &frozen, options);
+    let mut layout = Layout::of(matching, &frozen, options);
     let mut arrangement = Arrangement { frozen, ..Arrangement::default() };
     // The server goes first because it may refuse.
     for side in [REMOTE, LOCAL] {
@@ -72,22 +75,22 @@ pub(crate) fn has_remote_moves(trees: &Trees) -> bool {
 }
 
 /// The paths of stuck items in all three trees, and of all that moved into or out of them.
-pub(crate) fn frozen<'a>(
-    trees: &'a Trees,
-    matching: &Matching<'a>,
-    stuck: &BTreeSet<String>,
+pub(crate) fn frozen<'s>(
+    matching: &Matching<'_>,
+    stuck: impl Iterator<Item = &'s str>,
+    waiting: &BTreeSet<String>,
 ) -> BTreeSet<String> {
-    if stuck.is_empty() && trees.waiting.is_empty() {
+    let (trees, stuck) = (matching.trees, BTreeSet::from_iter(stuck));
+    if stuck.is_empty() && waiting.is_empty() {
         return BTreeSet::new();
     }
-    let remote: BTreeMap<&str, &str> =
-        trees.remote.iter().map(|(path, remote)| (remote.id(), path.as_str())).collect();
+    let remote = trees.remote_paths();
     let local: BTreeMap<&str, &str> =
         trees.local.keys().filter_map(|at| Some((matching.base_of(at)?, at.as_str()))).collect();
-    let seeds = stuck.iter().filter_map(|id| remote.get(id.as_str()));
+    let seeds = stuck.iter().filter_map(|id| remote.get(id));
     let mut frozen: BTreeSet<String> = seeds.map(|path| (*path).to_owned()).collect();
     let synced = trees.base.iter().filter(|(_, base)| stuck.contains(base.id()));
-    frozen.extend(synced.map(|(path, _)| path).chain(&trees.waiting).cloned());
+    frozen.extend(synced.map(|(path, _)| path).chain(waiting).cloned());
     loop {
         let before = frozen.len();
         for (path, base) in &trees.base {

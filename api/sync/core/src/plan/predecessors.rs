@@ -29,7 +29,7 @@ enum Key<'a> {
 }
 
 /// An index of restricted departures and restricted synced files.
-pub struct Lineage<'a> {
+pub(crate) struct Lineage<'a> {
     trees: &'a Trees,
     departures: BTreeMap<Key<'a>, Vec<(&'a Departure, Stage)>>,
     /// The paths of files with restrictions of their own, by folder.
@@ -39,7 +39,7 @@ pub struct Lineage<'a> {
 
 impl<'a> Lineage<'a> {
     /// `is_restricted` takes an id and returns whether that item has restrictions of its own.
-    pub fn new(
+    pub(crate) fn new(
         trees: &'a Trees,
         departures: impl Iterator<Item = (&'a Departure, Stage)>,
         is_restricted: impl Fn(&str) -> bool,
@@ -107,7 +107,7 @@ impl<'a> Lineage<'a> {
 
     /// Returns the predecessors of the local entry at `path`, which is about to become a new item
     /// or, unless `is_creation`, a new version.
-    pub fn of_write(&self, path: &'a str, is_creation: bool) -> Vec<Departure> {
+    pub(crate) fn of_write(&self, path: &'a str, is_creation: bool) -> Vec<Departure> {
         let (trees, (folder, name)) = (self.trees, split(path));
         let Some(local) = trees.local.get(path) else {
             return self.find(Key::Path(path), path, &Local::Folder(Inode::default()));
@@ -161,7 +161,7 @@ impl<'a> Lineage<'a> {
 
     /// Returns the synced temporary files that were renamed over a document, each with that
     /// document. They are about to go to the server's trash with the document's content.
-    pub fn drafts(&self) -> Vec<(&'a str, Departure)> {
+    pub(crate) fn drafts(&self) -> Vec<(&'a str, Departure)> {
         let trees = self.trees;
         let draft = |(path, base): (&'a String, &Base)| {
             let document = *self.inodes.get(&base.inode())?;

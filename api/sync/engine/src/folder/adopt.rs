@@ -143,7 +143,6 @@ impl Comparison {
         );
         edits.extend([
             Edit::Settings(String::new()),
-            Edit::Held(BTreeSet::new()),
             Edit::ForgetIntents,
             Edit::CopyCheck(CopyCheck::due()),
             Edit::Folder(identity.to_owned()),

@@ -137,9 +137,9 @@ async fn denials(client: &Client, pair: &Pair, state: &State) -> Result<BTreeSet
     let share_id = &pair.device.share_id;
     let top = pair.file.as_ref().map(|file| &file.id).or(pair.folder_id.as_ref());
     let mut ids = vec![top.unwrap_or(share_id).clone()];
-    for id in state.marks()?.0.items.into_keys() {
-        if state.view()?.nodes.get(&id)?.is_some() {
-            ids.push(id);
+    for id in state.notes(0)?.marks.keys() {
+        if state.view()?.nodes.get(id)?.is_some() {
+            ids.push(id.clone());
         }
     }
     let mut denied = unwritable(client, &ids).await?;

@@ -121,7 +121,7 @@ pub fn run<'a>(
                     rounds.client.take().iter().for_each(Client::drop_connections);
                     if let Some(Session { folder, .. }) = &mut session {
                         folder.pair.memory.refused.clear();
-                        *folder.pair.memory.review() = Arc::default();
+                        *folder.pair.memory.review() = Default::default();
                     }
                 }
                 Some(Signal::Act(action, reply)) if rounds.lent.is_some() => {

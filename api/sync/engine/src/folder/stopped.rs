@@ -3,7 +3,6 @@
 //! Their state stays. Without its base, a folder that is added again would upload everything that
 //! colleagues have deleted or moved meanwhile.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use node_base::{NamePolicy, Timestamp};
@@ -17,7 +16,7 @@ use crate::host::Host;
 use crate::local::disk;
 use crate::reconcile::{resumption, sync};
 use crate::state::ledger::{self, Ledger, Owner};
-use crate::state::{Edit, SMALL_CACHE_BYTES, State, StateError};
+use crate::state::{SMALL_CACHE_BYTES, State, StateError};
 
 /// How long a state waits for its folder, which may be in the trash or on an unplugged disk.
 const MISSING_MS: i64 = 90 * 24 * 3_600_000;
@@ -126,7 +125,6 @@ pub(super) fn resume(
         Comparison::of(state, root)?.apply(state, (root, &found), now)?;
     } else {
         let mut edits = sync::unlink(state, resumption::missing(state, root, policy)?, now)?;
-        edits.push(Edit::Held(BTreeSet::new()));
         // Open intents may still add entries to the base.
         edits.extend((!state.intents()?.is_empty()).then(|| selection::exclusion(state, "")));
         state.write(&edits)?;

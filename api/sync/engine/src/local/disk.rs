@@ -447,6 +447,13 @@ impl Host {
         self.files().rename(&part, path, RenameMode::Replace)
     }
 
+    /// Returns whether a folder is the top of another disk.
+    pub(crate) fn is_mount_point(&self, folder: &Path) -> bool {
+        let volume = |path: &Path| self.files().volume(path).ok();
+        let volumes = || volume(folder).zip(folder.parent().and_then(volume));
+        self.files().is_mount_point(folder) || volumes().is_some_and(|(own, above)| own != above)
+    }
+
     /// Succeeds if the file does not exist.
     pub fn remove_private(&self, path: &Path) -> io::Result<()> {
         match self.files().remove_file(path) {

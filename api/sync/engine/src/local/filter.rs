@@ -2,31 +2,20 @@
 //!
 //! Patterns and paths are compared in Unicode normalisation form C.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use api_language::{Message, message};
 use api_sync_core::split;
+pub use api_sync_core::{IGNORE_FILE, normalised};
 use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
 use ignore::Match;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
-use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 use crate::local::ignore_files::IgnoreFiles;
 
-/// The file of gitignore patterns for everything below its folder.
-pub const IGNORE_FILE: &str = ".scaidriveignore";
 /// The hidden file in which the Finder keeps a custom icon. A portable share refuses its name.
 pub const FOLDER_ICON: &str = "Icon\r";
-
-pub fn normalised(text: &str) -> Cow<'_, str> {
-    if text.is_ascii() || is_nfc(text) {
-        text.into()
-    } else {
-        text.nfc().collect::<String>().into()
-    }
-}
 
 /// Returns the text of an ignore file. Some Windows shells write UTF-16 with a byte order mark.
 pub(crate) fn decode_patterns(bytes: &[u8]) -> String {

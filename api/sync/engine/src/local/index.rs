@@ -16,8 +16,7 @@ use crate::local::filter::Selection;
 use crate::local::scan::{self, Excluded, Scan, SkippedItem};
 use crate::local::watcher::Watcher;
 
-/// What the name of a conflict copy contains.
-pub const CONFLICT_MARK: &str = " (conflict of ";
+pub use api_sync_core::CONFLICT_MARK;
 
 /// A refresh returns listings until they hold this many entries.
 const RETURNED_ENTRIES_MAX: usize = 20_000;

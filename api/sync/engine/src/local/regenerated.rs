@@ -21,7 +21,7 @@ const PACKAGE_FOLDERS: [(&str, &[&str]); 6] = [
 const CHECKOUT_NANOS: i64 = 60_000_000_000;
 const GIT_FILE_MAX: usize = 4_096;
 
-/// Returns the value for [`Trees::regenerated`].
+/// Returns the missing paths that a tool can restore, or folders above them.
 pub(crate) fn paths(host: &Host, root: &Path, scan: &Scan, trees: &Trees) -> BTreeSet<String> {
     let disk = |path: &str| root.join(scan.on_disk(path));
     let is_package_folder = |path: &str| {

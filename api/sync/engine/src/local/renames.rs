@@ -16,14 +16,6 @@ const RENAME_MS: i64 = 5;
 /// More folders than this change at one moment only in bulk operations.
 const SOURCES_MAX: usize = 8;
 
-/// By the id of a missing file, the modification time that its folder had, in nanoseconds.
-pub(crate) type LeftAt = BTreeMap<String, i64>;
-
-/// Returns the base entries whose path has no local item.
-pub(crate) fn missing(trees: &Trees) -> impl Iterator<Item = (&String, &Base)> {
-    trees.base.iter().filter(|it| !trees.local.contains_key(it.0))
-}
-
 /// Returns the modification times of the folders that lack an item, by their paths in the base.
 pub(crate) fn folder_times<'t>(
     host: &Host,
@@ -42,7 +34,7 @@ pub(crate) fn folder_times<'t>(
         let now = inode.and_then(|it| moved.get(&it).copied()).unwrap_or(folder);
         Some((folder, host.inode_and_mtime(&root.join(scan.on_disk(now)))?.1))
     };
-    let folders = BTreeSet::from_iter(missing(trees).map(|it| split(it.0).0));
+    let folders = BTreeSet::from_iter(trees.missing().map(|it| split(it.0).0));
     folders.into_iter().filter_map(with_time).collect()
 }
 
@@ -52,9 +44,9 @@ pub(crate) fn sources(
     root: &Path,
     scan: &Scan,
     trees: &Trees,
-    left_at: &LeftAt,
+    left_at: &BTreeMap<String, i64>,
 ) -> BTreeMap<String, Vec<String>> {
-    let stored = missing(trees).filter_map(|it| Some((split(it.0).0, *left_at.get(it.1.id())?)));
+    let stored = trees.missing().filter_map(|it| Some((split(it.0).0, *left_at.get(it.1.id())?)));
     let mut changed: BTreeMap<i64, BTreeSet<(&str, i64)>> = BTreeMap::new();
     for (folder, time) in stored.chain(folder_times(host, root, scan, trees)) {
         changed.entry(time / 1_000_000).or_default().insert((folder, time));

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use api_language::Message;
-use api_sync_core::{Local, LocalFile, NameProblem, rename, split};
+use api_sync_core::{Local, LocalFile, NameProblem, normalised, rename, split};
 use node_base::{Name, NamePolicy};
 
 use crate::failure::{Failure, SkipCause, skip_message};
@@ -29,6 +29,12 @@ pub fn part_name(path: &str, version_id: &str) -> String {
 /// the server's version takes its place.
 pub(crate) fn template_name(path: &str) -> String {
     part_name(path, "permissions")
+}
+
+/// Returns the empty part which shows that a displacement has made the conflict copy at `copy`.
+pub(crate) fn copy_marker(copy: &Path) -> PathBuf {
+    let name = copy.file_name().unwrap_or_default().to_string_lossy();
+    copy.with_file_name(part_name(&normalised(&name), "copy"))
 }
 
 pub fn is_part(name: &str) -> bool {

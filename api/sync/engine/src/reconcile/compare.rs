@@ -11,10 +11,11 @@ use crate::local::index::{Index, Listing};
 use crate::local::scan::Scan;
 use crate::local::{races, search};
 use crate::reconcile::filters::ActiveFilters;
-use crate::reconcile::folders::{FolderReader, chain};
+use crate::reconcile::folders::FolderReader;
 use crate::reconcile::slice::Slice;
 use crate::state::changes::Summary;
 use crate::state::{Edit, StateError};
+use api_sync_core::chain;
 
 /// How often a pass scans before it gives up on folders that keep moving.
 const SCANS_MAX: usize = 5;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use api_language::message;
-use api_sync_core::split;
+use api_sync_core::{Declarations, Origin, split};
 use api_types::v1::folders::ROOT;
 use api_types::v1::predecessors::{
     DeclarePredecessors, PREDECESSORS_MAX, PredecessorDeclaration, PredecessorStatus,
@@ -12,19 +12,15 @@ use api_types::v1::predecessors::{
 
 use crate::failure::{Exit, Failure, item_status};
 use crate::reconcile::execute::Executor;
-use crate::reconcile::protection::{Origin, Origins};
-use crate::remote::restrictions::is_unsupported;
 use crate::transfer::engine::TransferError;
 
-const UNSUPPORTED: &str = "it may come from a restricted item, and the server cannot carry \
-    restrictions over until all its nodes are upgraded; the change stays local";
 const REJECTED: &str =
     "it may come from a restricted item, and you have no permission to write or restrict it";
 
 /// Returns the paths that must not be written, each with the reason.
 pub(super) async fn send(
     executor: &Executor<'_>,
-    origins: Origins,
+    origins: Declarations,
 ) -> Result<BTreeMap<String, TransferError>, Failure> {
     let (mut refused, mut pending) = (BTreeMap::new(), Vec::new());
     for (path, origins) in origins {
@@ -33,9 +29,6 @@ pub(super) async fn send(
             None => drop(refused.insert(path.clone(), TransferError::NoFolder(path))),
         }
     }
-    let refusal = |path: String, detail: &str, exit| {
-        (path.clone(), TransferError::rejected(path, detail, exit))
-    };
     let declaration = |(path, origin): &(String, Origin)| PredecessorDeclaration {
         parent_id: executor.above(path).filter(|id| id != ROOT),
         name: split(path).1.to_owned(),
@@ -49,11 +42,6 @@ pub(super) async fn send(
         };
         let mut results = match executor.engine.client.declare_predecessors(&request).await {
             Ok(declared) => declared.results.into_iter(),
-            Err(error) if is_unsupported(&error) => {
-                let all = batch.into_iter().chain(pending).filter(|it| !it.1.is_optional);
-                refused.extend(all.map(|(path, _)| refusal(path, UNSUPPORTED, Exit::Unavailable)));
-                break;
-            }
             // A read-only token must not stop the downloads.
             Err(error) if item_status(&error) == Some(403) => Vec::new().into_iter(),
             Err(error) => return Err(error.into()),
@@ -72,7 +60,10 @@ pub(super) async fn send(
                     origin.ids.remove(0);
                     pending.push((path, origin));
                 }
-                _ => refused.extend([refusal(path, REJECTED, Exit::NotAllowed)]),
+                _ => {
+                    let error = TransferError::rejected(path.clone(), REJECTED, Exit::NotAllowed);
+                    refused.insert(path, error);
+                }
             }
         }
     }

@@ -3,26 +3,12 @@
 //! Uploads may delay a planned deletion for hours. So the change feed and the local path are read
 //! again, and an item that has changed on either side is left to the next round.
 
-use api_sync_core::{Local, Options, Plan, Remote, Step, Trees, join, split};
+use api_sync_core::{Local, Remote, Step, join, split};
 
 use crate::local::disk;
 use crate::reconcile::execute::Executor;
-use crate::reconcile::pair::Pair;
 use crate::state::StateError;
-use crate::transfer::engine::{Engine, TransferError};
-
-/// Plans a slice. Held deletions go ahead only if the user has confirmed every one of them.
-pub(super) async fn plan(engine: &Engine, pair: &Pair, trees: &Trees, options: &Options) -> Plan {
-    let plan_with = |options: Options| {
-        let trees = trees.clone();
-        engine.world.blocking(move || api_sync_core::plan(trees, &options))
-    };
-    let plan = plan_with(options.clone()).await;
-    if plan.held.is_empty() || plan.is_paused || !plan.held_ids.is_subset(&pair.memory.confirmed) {
-        return plan;
-    }
-    plan_with(Options { accept_deletions: true, ..options.clone() }).await
-}
+use crate::transfer::engine::TransferError;
 
 /// Returns the deletions that are still valid.
 pub(super) async fn confirmed(executor: &mut Executor<'_>, steps: &[Step]) -> Vec<Step> {

@@ -296,7 +296,7 @@ impl<'a> Executor<'a> {
 
     /// These files are on the server already, so a refusal is no reason to hold anything back.
     async fn declare_drafts(&mut self) -> Result<(), Failure> {
-        let drafts = std::mem::take(&mut self.round.protection.existing);
+        let drafts = std::mem::take(&mut self.round.origins.existing);
         for path in declare::send(self, drafts).await?.keys() {
             self.engine.warn(message!(
                 "the temporary file {path} could not be restricted like its document. Purge it \
@@ -430,7 +430,7 @@ impl<'a> Executor<'a> {
     }
 
     pub(super) fn disk(&self, path: &str) -> PathBuf {
-        self.pair.root.join(self.round.scan.on_disk(path))
+        self.round.disk(self.pair, path)
     }
 
     pub(super) fn fail(&mut self, path: &str, error: TransferError) {

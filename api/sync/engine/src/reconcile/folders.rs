@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_sync_core::{Base, Local, Remote, Trees, is_within, join};
+use api_sync_core::{Base, Local, Remote, Trees, chain, is_within, join};
 
 use crate::local::filter::Selection;
 use crate::local::scan::Scan;
@@ -30,12 +30,6 @@ pub(super) struct FolderReader {
     pub(super) taken_out: Option<BTreeSet<String>>,
     /// Not yet written.
     pub(super) edits: Vec<Edit>,
-}
-
-/// Returns a folder's path and those above it, outermost first, without the root.
-pub(super) fn chain(folder: &str) -> impl Iterator<Item = &str> {
-    let above = folder.match_indices('/').map(|(end, _)| &folder[..end]);
-    above.chain([folder]).filter(|path| !path.is_empty())
 }
 
 impl FolderReader {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use api_client::{CallError, Lookup};
 use api_language::message;
-use api_sync_core::{Base, Remote, RemoteFile, Step, join, split};
+use api_sync_core::{Base, Remote, RemoteFile, join, split};
 use api_types::v1::Item;
 use api_types::v1::folders::FolderQuery;
 use node_base::{Duration, NamePolicy};
@@ -20,14 +20,14 @@ use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns, folder_path, normalised};
 use crate::local::ignore_files::{self, IgnoreFiles, RemoteIgnoreFile};
 use crate::local::scan;
-use crate::reconcile::exclusion::is_edited;
-use crate::reconcile::folders::chain;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
 use crate::state::records::Filters;
-use crate::state::view::View;
+use crate::state::view::{Reader, View};
 use crate::state::{Edit, State, StateError};
 use crate::transfer::engine::Engine;
+use api_sync_core::chain;
+use api_sync_core::is_edited;
 
 /// How long a file that ignores less must stay the same. An editor empties it before it writes.
 const SETTLE_TIME: Duration = Duration::from_millis(500);
@@ -231,46 +231,24 @@ fn find_unsynced(
     Ok(found)
 }
 
-/// Returns the new items of a plan that are below an ignore file whose version on the server has
-/// not arrived, each with the path of that file.
-pub(super) fn find_waiting(
+/// See [`api_sync_core::Facts::unread_ignore_files`].
+pub(super) fn unread(
     pair: &Pair,
-    state: &State,
-    steps: &[Step],
-) -> Result<BTreeMap<String, String>, Failure> {
-    let mut waiting = BTreeMap::new();
-    let new = Vec::from_iter(steps.iter().filter(|it| sends_new_item(it)).map(Step::path));
-    if new.is_empty() || pair.file.is_some() {
-        return Ok(waiting);
-    }
-    let (view, mut unread) = (state.view()?, BTreeMap::new());
-    let others = *state.filters()?.other_ignore_files;
-    unread.extend(others.unread.map(|path| ("", path)));
-    let adopted = steps.iter().filter(|it| {
-        matches!(it, Step::Adopt { .. } | Step::MarkLocal { .. } | Step::MarkRemote { .. })
-    });
-    let adopted = BTreeSet::from_iter(adopted.map(Step::path));
-    let parents = BTreeSet::from_iter(new.iter().map(|&path| split(path).0));
-    for folder in BTreeSet::from_iter(parents.into_iter().flat_map(chain).chain([""])) {
+    state: &Reader<'_>,
+    folders: &BTreeSet<&str>,
+    adopted: &BTreeSet<&str>,
+) -> Result<BTreeMap<String, String>, StateError> {
+    let (view, others) = (&state.view, *state.filters()?.other_ignore_files);
+    let mut unread = BTreeMap::from_iter(others.unread.map(|path| (String::new(), path)));
+    for &folder in folders {
         let path = join(folder, IGNORE_FILE);
         let Some(Remote::File(file)) = view.nodes.find(pair.root_id(), &path)? else { continue };
-        let base = view.base(&path)?;
         let is_here = adopted.contains(path.as_str())
             || others.unsynced.get(folder).is_some_and(|it| it.version_id == file.version_id)
-            || matches!(base, Some(Base::File(it)) if it.version_id == file.version_id);
-        if !is_here {
-            unread.insert(folder, path);
-        }
+            || matches!(view.base(&path)?, Some(Base::File(it)) if it.version_id == file.version_id);
+        unread.extend((!is_here).then(|| (folder.to_owned(), path)));
     }
-    for path in new {
-        let file = chain(split(path).0).chain([""]).find_map(|folder| unread.get(folder));
-        waiting.extend(file.map(|file| (path.to_owned(), file.clone())));
-    }
-    Ok(waiting)
-}
-
-pub(super) fn sends_new_item(step: &Step) -> bool {
-    matches!(step, Step::Upload { replaces: None, .. } | Step::MakeRemoteFolder { .. })
+    Ok(unread)
 }
 
 /// Reports that `item` waits for the ignore file at `path`.

@@ -11,13 +11,13 @@ use crate::folder::actions;
 use crate::local::disk::Kind;
 use crate::local::filter::{Selection, normalised};
 use crate::local::scan::SkippedItem;
-use crate::reconcile::folders::chain;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
 use crate::reconcile::unchecked::{literal_path, pattern_for};
 use crate::state::records::Filters;
 use crate::state::view::View;
 use crate::state::{Edit, State, StateError};
+use api_sync_core::chain;
 
 /// A local item that the filters leave out.
 #[derive(Clone, Copy)]

@@ -1,37 +1,30 @@
-//! Sync rounds: compare both sides with the base, plan, and execute the plan.
+//! Sync rounds: observe both sides, have `api_sync_core` decide, and execute its decision.
 
-mod answers;
+mod answer;
 pub(crate) mod arrivals;
 mod compare;
 mod declare;
 mod deletions;
-mod exclusion;
 mod execute;
+mod failures;
 mod filters;
 mod folder_times;
 mod folders;
-mod guard;
-mod history;
 pub(crate) mod ignore_file;
 mod inclusion;
 mod intents;
 pub mod kept;
-mod left_behind;
 mod moves;
-mod omit;
 pub mod outcome;
 pub mod pair;
-mod protection;
 pub(crate) mod questions;
 mod recover;
 mod relocation;
-mod restore;
 pub(crate) mod resumption;
 mod round;
 pub(crate) mod running;
 mod server_steps;
 mod slice;
-mod successors;
 mod summaries;
 pub mod sync;
 mod transfers;

@@ -1,19 +1,17 @@
-//! Executes a pass of moves, and decides what becomes of those that fail.
+//! Executes a pass of moves.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
 
-use api_language::message;
 use api_sync_core::{Arrangement, Base, Inode, Step, StepSubject, folded, is_within, join, split};
 use api_types::v1::Item;
 use node_base::limits::BATCH_ITEMS_MAX;
 
-use crate::failure::{Exit, Failure};
+use crate::failure::Failure;
 use crate::host::FileType;
 use crate::local::filter::IGNORE_FILE;
 use crate::local::ignore_files::{BYTES_MAX, TOO_LARGE};
 use crate::reconcile::execute::Executor;
-use crate::reconcile::outcome::Outcome;
 use crate::reconcile::server_steps;
 use crate::state::Edit;
 use crate::state::intents::{Intent, LocalEffect};
@@ -197,61 +195,4 @@ fn perform(executor: &mut Executor<'_>, step: &Step, subject: &StepSubject) -> s
         None => executor.engine.rename_copy(from, to),
     }
     Ok(())
-}
-
-/// The items whose moves failed in this round.
-#[derive(Default)]
-pub(super) struct MoveFailures {
-    /// The next pass moves them back locally.
-    pub(super) refused: BTreeSet<String>,
-    /// They are left as they are until the next round.
-    pub(super) stuck: BTreeSet<String>,
-    /// They lost a race once, and get another try.
-    pub(super) raced: BTreeSet<String>,
-}
-
-impl MoveFailures {
-    pub(super) fn take(
-        &mut self,
-        step: &Step,
-        owners: &[String],
-        error: TransferError,
-        outcome: &mut Outcome,
-    ) {
-        // The failure of its folder is reported, and covers it.
-        if matches!(error, TransferError::NoFolder(_)) {
-            return;
-        }
-        let is_race = error.is_race();
-        if is_race && owners.iter().any(|id| !self.raced.contains(id)) {
-            return self.raced.extend(owners.iter().cloned());
-        }
-        let is_refused =
-            matches!(error, TransferError::NameTaken(_)) || !is_race && error.is_refusal();
-        let is_repeated = owners.iter().all(|id| self.refused.contains(id));
-        let mut failure = error.of(step.path());
-        if is_refused && !is_repeated {
-            self.refused.extend(owners.iter().cloned());
-            let unnamed = failure.message.without_subject(step.path());
-            let reason = unnamed.as_ref().unwrap_or(&failure.message).without_full_stop();
-            let undone = match step {
-                Step::MoveRemote { from, .. } => {
-                    message!("{reason}; the move from {from} was undone", reason, from)
-                }
-                _ => message!("{reason}; what you moved into it was moved back", reason),
-            };
-            failure.message =
-                if unnamed.is_some() { undone.with_subject(step.path()) } else { undone };
-            if failure.exit == Exit::NotAllowed {
-                failure = failure.hint(
-                    "your files are kept under their old names. To move them, ask a manager of the \
-                     share for permission",
-                );
-            }
-            outcome.refusals.insert(step.path().to_owned(), failure.line());
-        } else {
-            self.stuck.extend(owners.iter().cloned());
-        }
-        outcome.problems.push(failure);
-    }
 }

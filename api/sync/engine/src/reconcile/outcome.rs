@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use api_language::Message;
-use api_sync_core::{Plan, Step};
+pub use api_sync_core::HeldDeletions;
+use api_sync_core::Step;
 use api_types::v1::access::ReaderComparison;
 use node_base::Duration;
-use node_world::Instant;
 
 pub use crate::failure::counted;
 use crate::failure::{Cause, Exit, Failure};
@@ -74,36 +74,6 @@ pub struct MoveQuestion {
     pub is_incoming: bool,
 }
 
-/// Local deletions that wait for confirmation.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct HeldDeletions {
-    /// The topmost paths.
-    pub paths: Vec<String>,
-    pub files: usize,
-    /// The ids of all items, at any depth.
-    pub ids: BTreeSet<String>,
-    /// Nothing is synced, because the folder looks like the mount point of a missing disk.
-    pub is_paused: bool,
-}
-
-impl HeldDeletions {
-    pub(super) fn of(plan: &Plan) -> Self {
-        let (paths, ids) = (plan.held.clone(), plan.held_ids.clone());
-        Self { paths, files: plan.held_files, ids, is_paused: plan.is_paused }
-    }
-
-    /// Identifies the set of items.
-    pub fn digest(&self) -> String {
-        let ids: Vec<u8> = self.ids.iter().flat_map(|id| id.bytes().chain([0])).collect();
-        node_base::sha256(&ids).to_string()
-    }
-
-    pub fn failure(&self) -> Option<Failure> {
-        let (paths, files, is_paused) = (self.paths.clone(), self.files, self.is_paused);
-        (!paths.is_empty()).then(|| Cause::DeletionsHeld { paths, files, is_paused }.into())
-    }
-}
-
 impl Outcome {
     pub fn has_work_left(&self) -> bool {
         self.is_unfinished || self.transferring > 0 || self.delayed.is_some()
@@ -119,81 +89,20 @@ impl Outcome {
         self.held.paths.is_empty() && self.problems.is_empty()
     }
 
+    /// The error for the deletions that wait for confirmation, if any.
+    pub fn held_failure(&self) -> Option<Failure> {
+        let HeldDeletions { paths, files, is_paused, .. } = self.held.clone();
+        (!paths.is_empty()).then(|| Cause::DeletionsHeld { paths, files, is_paused }.into())
+    }
+
     /// The error that a single round ends with, if any.
     pub fn failure(&self) -> Option<Failure> {
-        self.held.failure().or_else(|| {
+        self.held_failure().or_else(|| {
             let first = self.problems.first()?;
             let mut failure =
                 Failure::from(Cause::Unsynced { changes: self.problems.len(), exit: first.exit });
             failure.hint.clone_from(&first.hint);
             Some(failure)
         })
-    }
-}
-
-/// A local move that the server does not have yet.
-#[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
-pub(super) struct Drag {
-    /// The item's id.
-    pub(super) id: String,
-    /// Shown to the user.
-    pub(super) path: String,
-    pub(super) from: DragEnd,
-    pub(super) to: DragEnd,
-    pub(super) kind: DragKind,
-}
-
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize,
-)]
-pub(super) enum DragKind {
-    Plain,
-    /// Only the server has moved it, and the user's unsent content would follow it there.
-    Incoming,
-    /// The server has moved it too, and the user's unsent content would follow it there.
-    Contested,
-}
-
-#[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
-pub(super) struct DragEnd {
-    pub(super) share_id: String,
-    /// The nearest folder that the server has; `None` for the share's root.
-    pub(super) folder_id: Option<String>,
-    /// The absolute path of the local folder.
-    pub(super) disk: String,
-}
-
-/// The paths that need a joint plan, each after the name of the other ledger and the id or place
-/// that leads there. For an item that was excluded or deleted, that ledger is the folder's own.
-pub(super) type Suspects = BTreeSet<(String, String, String)>;
-
-/// What a folder's last joint plan with others left open. It holds while no suspect is added.
-#[derive(Debug, Default)]
-pub struct Review {
-    pub(super) suspects: Suspects,
-    /// The paths to leave as they are. The folder plans its other suspects alone.
-    pub(super) waiting: BTreeSet<String>,
-    /// They wait until another folder is synced, for these reasons.
-    pub(super) out_of_sight: BTreeMap<String, Message>,
-    /// They wait for an answer.
-    pub(super) drags: Vec<Drag>,
-    /// Their answers could not be acted on yet.
-    pub(super) answered: Vec<Drag>,
-    /// They wait until a document in them is closed.
-    pub(super) open: BTreeSet<String>,
-    pub(super) problems: Vec<Failure>,
-    /// The plan could not be made.
-    pub(super) is_postponed: bool,
-    /// Since when these have been the suspects.
-    pub(super) since: Instant,
-    /// When another plan may get further.
-    pub(super) retry: Option<Instant>,
-}
-
-impl Review {
-    pub(super) fn postponed(suspects: Suspects) -> Self {
-        let (waiting, retry) =
-            (suspects.iter().map(|it| it.2.clone()).collect(), Some(Instant::default()));
-        Self { suspects, waiting, is_postponed: true, retry, ..Self::default() }
     }
 }

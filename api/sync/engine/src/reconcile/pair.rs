@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use api_sync_core::{Stamp, Step};
+pub use api_sync_core::MovePolicy;
+use api_sync_core::{HeldDeletions, Review, Stamp, Step};
 use node_base::NamePolicy;
 use node_world::Instant;
 
@@ -14,7 +15,6 @@ use crate::host::Host;
 use crate::local::editors::LastSeen;
 use crate::local::index::Index;
 use crate::local::watcher::Watcher;
-use crate::reconcile::outcome::{HeldDeletions, Review};
 use crate::remote::device::Device;
 use crate::remote::feed::SingleFile;
 
@@ -50,16 +50,6 @@ impl Pair {
     }
 }
 
-/// What happens to a local move that changes who can read an item, or who owns it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum MovePolicy {
-    Ask,
-    /// Like `Ask`, but the user's own move goes ahead unless a question about it is open.
-    Unattended,
-    Allow,
-    Undo,
-}
-
 /// Filters that replace the remembered ones. `None` keeps what is remembered.
 #[derive(Debug, Clone, Default)]
 pub struct FilterChange {
@@ -87,7 +77,7 @@ pub struct Memory {
     pub is_continuous: bool,
     /// The user has stopped syncing this borrowed folder, and may have tidied it.
     pub is_stopped: bool,
-    pub review: Mutex<Arc<Review>>,
+    pub review: Mutex<LastReview>,
     pub editors: Mutex<EditorMemory>,
     /// Since when a single file has been missing locally.
     pub missing_since: Mutex<Option<Instant>>,
@@ -105,6 +95,17 @@ pub struct Memory {
     pub unsure_since: Option<i64>,
 }
 
+/// The result of the last joint plan with other synced folders.
+#[derive(Default)]
+pub struct LastReview {
+    pub(super) review: Arc<Review>,
+    pub(super) problems: Vec<Failure>,
+    /// Since when it has had these suspects.
+    pub(super) since: Instant,
+    /// When another plan may get further.
+    pub(super) retry: Option<Instant>,
+}
+
 /// What is known about the documents that are open here.
 #[derive(Default)]
 pub struct EditorMemory {
@@ -120,7 +121,7 @@ impl Memory {
         self.editors.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn review(&self) -> MutexGuard<'_, Arc<Review>> {
+    pub(crate) fn review(&self) -> MutexGuard<'_, LastReview> {
         self.review.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

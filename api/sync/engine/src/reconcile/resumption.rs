@@ -11,8 +11,8 @@ use crate::failure::Failure;
 use crate::local::disk::Kind;
 use crate::local::filter::is_wastebasket;
 use crate::local::scan;
-use crate::reconcile::folders::chain;
 use crate::state::{State, StateError};
+use api_sync_core::chain;
 
 /// Returns the base paths of the items that are nowhere in the folder, nor in one beside it.
 pub(crate) fn missing(

@@ -6,23 +6,22 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use api_language::message;
-use api_sync_core::{Remote, Trees, is_within, split};
+use api_sync_core::{Inode, Origins, Remote, Trees, split};
 use node_base::Timestamp;
 
-use crate::failure::{Failure, SkipCause};
+use crate::failure::Failure;
 use crate::local::disk::FsCapabilities;
 use crate::local::editors::{self, OpenDocuments};
 use crate::local::filter::Selection;
 use crate::local::index::Index;
-use crate::local::scan::{Scan, SkippedItem, template_name};
+use crate::local::scan::{Scan, copy_marker, template_name};
 use crate::reconcile::compare::Comparison;
 use crate::reconcile::filters::ActiveFilters;
 use crate::reconcile::folders::FolderReader;
-use crate::reconcile::guard::record_synced_mounts;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::protection::Protection;
 use crate::reconcile::slice::Slice;
-use crate::state::{Chunk, Edit, State};
+use crate::state::ledger::Owner;
+use crate::state::{Chunk, Edit, State, StateError};
 use crate::transfer::engine::{Engine, WarningCause};
 
 /// What one plan works on.
@@ -39,6 +38,14 @@ pub(super) struct Round {
     pub(super) is_import: bool,
     /// In the first slice, the conflict copies in all folders.
     pub(super) copies: Vec<String>,
+    /// Those of them that have a [`copy_marker`].
+    pub(super) displaced: BTreeSet<String>,
+    /// In the first slice under new settings, the synced folders that are mount points.
+    pub(super) mounts: Vec<Inode>,
+    /// The local items at paths that the share refuses.
+    pub(super) refused: BTreeMap<Inode, String>,
+    /// The synced folders that new items may come from, by the names of their ledgers.
+    pub(super) sources: BTreeMap<String, Arc<Owner>>,
     /// In the first slice, the other synced folders that hold the items of `left_elsewhere`.
     pub(super) neighbours: BTreeMap<String, PathBuf>,
     /// The paths of the server's items that are left to other synced folders.
@@ -52,7 +59,7 @@ pub(super) struct Round {
     pub(super) known: BTreeMap<String, Vec<Chunk>>,
     /// The parts with the permissions for downloads, by their paths: see [`template_name`].
     pub(super) templates: BTreeMap<String, PathBuf>,
-    pub(super) protection: Protection,
+    pub(super) origins: Origins,
     pub(super) capabilities: FsCapabilities,
     /// When the scan began in milliseconds, if no step is left out of the plan.
     pub(super) complete_since: Option<i64>,
@@ -72,12 +79,13 @@ pub(super) async fn first(
     may_import: bool,
 ) -> Result<(Round, Comparison), Failure> {
     let mut filters = Box::pin(ActiveFilters::load(engine, pair, state)).await?;
-    // The digest changes with each release.
+    let mut mounts = Vec::new();
+    // The digest changes with each release, and an earlier one may have missed some.
     if state.settings()? != Some(filters.digest(capabilities.keeps_marks))
         && !state.view()?.has_no_base()?
     {
         let (root, state) = (pair.root.clone(), Arc::clone(state));
-        engine.world.blocking(move || record_synced_mounts(&root, &state)).await?;
+        mounts = engine.world.blocking(move || find_mounts(&root, &state)).await?;
     }
     let (slice, mut comparison) = loop {
         let mut comparison = Comparison {
@@ -115,16 +123,32 @@ pub(super) async fn first(
             ),
         );
     }
-    round.neighbours = filters.elsewhere;
+    (round.neighbours, round.mounts) = (filters.elsewhere, mounts);
     let notes = comparison.index.notes();
     round.scan.left_alone = [notes.left_alone, filters.warnings].concat();
     (round.scan.problems, round.copies) = (notes.problems, notes.copies);
+    let is_marked = |copy: &&String| notes.parts.contains(&copy_marker(&round.disk(pair, copy)));
+    round.displaced = round.copies.iter().filter(is_marked).cloned().collect();
     // A later slice may resume a partial download in its own folders.
     if !round.is_sliced {
         round.scan.parts = notes.parts;
     }
     round.find_templates(&pair.root);
     Ok((round, comparison))
+}
+
+fn find_mounts(root: &Path, state: &State) -> Result<Vec<Inode>, StateError> {
+    let mut found = Vec::new();
+    state.view()?.find_base("", |path, base| {
+        if base.is_folder()
+            && base.inode().number != 0
+            && state.host.is_mount_point(&root.join(path))
+        {
+            found.push(base.inode());
+        }
+        false
+    })?;
+    Ok(found)
 }
 
 fn find_open(engine: &Engine, pair: &Pair, state: &State, scan: &Comparison) -> OpenDocuments {
@@ -211,6 +235,10 @@ impl Round {
             is_sliced: true,
             is_import: comparison.unread.is_some(),
             copies: Vec::new(),
+            displaced: BTreeSet::new(),
+            mounts: Vec::new(),
+            refused: BTreeMap::new(),
+            sources: BTreeMap::new(),
             neighbours: BTreeMap::new(),
             left_elsewhere: comparison.reader.elsewhere.clone(),
             selection: comparison.reader.selection.clone(),
@@ -218,7 +246,7 @@ impl Round {
             waiting_moves: BTreeSet::new(),
             known: BTreeMap::new(),
             templates: BTreeMap::new(),
-            protection: Protection::default(),
+            origins: Origins::default(),
             capabilities,
             complete_since: None,
             seen: engine.world.wall(),
@@ -238,34 +266,9 @@ impl Round {
         self.scan.parts.retain(|part| parts.contains(part));
     }
 
-    /// Leaves these paths, and all below them, out of the pass.
-    pub(super) fn leave_out(&mut self, paths: &BTreeSet<String>) {
-        if paths.is_empty() {
-            return;
-        }
-        if self.capabilities.folds_case {
-            let folding = self.capabilities.folding();
-            let paths = paths.iter().map(|path| folding.key(path)).collect();
-            self.trees.leave_out(|path| is_within(&paths, &folding.key(path)));
-        } else {
-            self.trees.leave_out(|path| is_within(paths, path));
-        }
-    }
-
-    /// Leaves out the new local items whose names belong to items of other synced folders.
-    pub(super) fn leave_out_namesakes(&mut self) -> Vec<SkippedItem> {
-        let Trees { local, base, .. } = &self.trees;
-        let is_new = |path: &&String| local.contains_key(*path) && !base.contains_key(*path);
-        let paths: BTreeSet<String> = self.left_elsewhere.iter().filter(is_new).cloned().collect();
-        self.leave_out(&paths);
-        let reason = "a shared item has this name, and is synced in another folder";
-        let note = |path| SkippedItem { path, reason: reason.into(), cause: SkipCause::NameTaken };
-        paths.into_iter().map(note).collect()
-    }
-
-    /// The id of the nearest folder at or above a path that the server has.
-    pub(super) fn nearest_folder_id(&self, path: &str) -> Option<&str> {
-        super::folders::chain(path).filter_map(|at| self.folder_id(at)).last()
+    /// Returns where a path of the trees is on the disk.
+    pub(super) fn disk(&self, pair: &Pair, path: &str) -> PathBuf {
+        pair.root.iter().chain(&self.scan.on_disk(path)).collect()
     }
 
     /// The id of a folder on the server.

@@ -17,7 +17,7 @@ use node_base::{Duration, Timestamp};
 use node_world::Instant;
 
 use crate::failure::{Cause, Failure};
-use crate::reconcile::omit::BackgroundFailures;
+use crate::reconcile::failures::BackgroundFailures;
 use crate::reconcile::round::Round;
 use crate::reconcile::transfers::volume;
 use crate::state::{Edit, Node, State};

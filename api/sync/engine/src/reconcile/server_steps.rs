@@ -24,7 +24,7 @@ pub(super) async fn send(
     steps: &[Step],
 ) -> Result<Vec<StepResult>, Failure> {
     // A declaration needs the id of its folder, so the steps before it are sent first.
-    let writes = &executor.round.protection.writes;
+    let writes = &executor.round.origins.writes;
     let origins = |step: &Step| match step {
         Step::MakeRemoteFolder { path } => Some((path.clone(), writes.get(path)?.clone())),
         _ => None,

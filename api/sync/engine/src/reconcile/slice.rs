@@ -8,9 +8,10 @@ use api_sync_core::{Base, Local, Remote, Trees, split};
 use crate::local::disk::Kind;
 use crate::local::index::Index;
 use crate::local::scan::Scan;
-use crate::reconcile::folders::{FolderReader, chain};
+use crate::reconcile::folders::FolderReader;
 use crate::state::StateError;
 use crate::state::view::View;
+use api_sync_core::chain;
 
 #[derive(Default)]
 pub(super) struct Slice {

@@ -1,62 +1,49 @@
-//! One sync round: passes of pull, scan, plan and execute, until nothing is left to do.
+//! One sync round: passes of pull, scan, decide and execute, until nothing is left to do.
 //!
 //! A pass makes either moves or everything else, so content is only compared and deleted when both
 //! sides agree on where each item is. It plans only the folders that changed, in slices.
 //! In a single round, a pass that settles all its folders is followed by a pull, and by no scan.
 //! In continuous sync, slow transfers outlive their round, and later rounds plan around them.
 
-mod content;
+mod act;
 mod existing;
 mod infected;
 mod joint;
-mod open_documents;
+mod observe;
 mod overlap;
 mod pull;
-mod review;
-mod single_file;
-mod withdrawn;
+mod report;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_sync_core::{
-    Arrangement, Base, Departure, Options, Plan, Skipped, Step, is_within, leave_out_names,
-};
+use api_sync_core::{Attempts, Base, Notes, Questions};
 use api_types::v1::conflicts::Strategy;
 use futures_util::future::BoxFuture;
 use node_base::{Duration, Timestamp};
 
-use self::open_documents::OpenMoves;
-use self::review::Reviews;
-use crate::failure::{Cause, Failure, skip_message};
-use crate::host::{Host, Platform};
+use crate::failure::{Cause, Failure};
 use crate::local::disk::{self, FsCapabilities};
-
-use crate::local::scan::{self, SkippedItem};
-use crate::local::trash::{self, Trash, time_in_name};
-use crate::local::{index, regenerated};
-
+use crate::local::scan;
+use crate::local::trash::{self, Trash};
+use crate::reconcile::answer::Readers;
 use crate::reconcile::compare::{Comparison, moving_too_fast};
-use crate::reconcile::execute::{Done, Executor, QueuedPlan};
-use crate::reconcile::history::History;
-use crate::reconcile::moves::{self, MoveFailures};
-use crate::reconcile::omit::Failures;
-use crate::reconcile::outcome::{HeldDeletions, Outcome};
+use crate::reconcile::execute::QueuedPlan;
+use crate::reconcile::outcome::Outcome;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::questions::Questions;
+use crate::reconcile::questions;
 use crate::reconcile::round::{self, Round};
 use crate::reconcile::running::RunningTransfers;
-use crate::reconcile::{answers, guard, ignore_file, kept, left_behind, protection, restore};
 use crate::remote::feed::{Feed, FetchedPage};
 use crate::remote::items;
+use crate::remote::restrictions::Restrictions;
 use crate::state::records::CopyCheck;
 use crate::state::{Edit, State};
 use crate::transfer::engine::Engine;
 
 /// Others may change things during a pass, and the next pass catches up. Beyond these limits the
 /// rest is left to the next round.
-const CONTENT_PASSES_MAX: usize = 5;
+pub(super) const CONTENT_PASSES_MAX: usize = 5;
 const MOVE_PASSES_MAX: usize = 24;
 
 /// How far a file system's clock may lag, in milliseconds.
@@ -105,20 +92,22 @@ pub(crate) async fn round(
     outcome.inspect_err(|_| state.probe())
 }
 
-/// Returns the edits that drop these paths from the base. Their restrictions stay traceable.
+/// Returns the edits that drop these paths from the base. Their restrictions stay traceable, and
+/// no deletion stays held.
 pub fn unlink(
     state: &State,
     paths: BTreeSet<String>,
     now: Timestamp,
 ) -> Result<Vec<Edit>, Failure> {
-    let mut history = History::load(state, now.millis())?;
-    if !history.restrictions.is_empty() && !paths.is_empty() {
+    let mut notes = state.notes(now.millis())?;
+    if !notes.marks.is_empty() && !paths.is_empty() {
         let mut base = state.base()?;
         base.retain(|path, base| base.is_folder() || paths.contains(path));
-        history.unlink(&base);
+        notes.unlink(&base);
     }
+    notes.held.clear();
     let forgotten = paths.into_iter().map(|path| Edit::Forget { path });
-    Ok(forgotten.chain(history.take_edits()).collect())
+    Ok(forgotten.chain(Edit::notes(&mut notes)).collect())
 }
 
 /// `folder` is the identity of the local folder.
@@ -130,12 +119,12 @@ async fn run_passes(
     folder: String,
 ) -> Result<Outcome, Failure> {
     let engine = &transfers.engine.clone();
-    let mut history = History::load(state, engine.world.wall().millis())?;
     if pair.merge {
-        if !history.restrictions.is_empty() {
-            history.unlink(&state.base()?);
+        let mut notes = state.notes(engine.world.wall().millis())?;
+        if !notes.marks.is_empty() {
+            notes.unlink(&state.base()?);
         }
-        state.write(&[history.take_edits(), vec![Edit::ForgetAll]].concat())?;
+        state.write(&[Edit::notes(&mut notes), vec![Edit::ForgetAll]].concat())?;
     }
     let was = state.folder()?;
     let is_other = was.as_ref().is_some_and(|was| !disk::is_same(was, &folder));
@@ -144,19 +133,20 @@ async fn run_passes(
         // A first round that is interrupted has a base too.
         state.write_unsynced(&[Edit::Folder(folder.clone()), Edit::CopyCheck(CopyCheck::due())])?;
     }
-    let mut run = Run { page, ..Run::new(engine, pair, state, transfers, capabilities, history)? };
+    let mut run = Run { page, ..Run::new(engine, pair, state, transfers, capabilities)? };
     Box::pin(run.passes(is_other)).await?;
     run.outcome.transferring = run.transfers.steps().count();
     run.outcome.is_unfinished |= run.has_postponed;
-    run.questions.finish(pair, &mut run.outcome)?;
+    questions::finish(&run.questions, &run.readers, pair, &mut run.outcome)?;
     let mut acknowledged = run.acknowledged.take();
-    let Run { mut feed, mut history, mut outcome, mut unread, since, .. } = run;
+    let Run { mut feed, mut notes, mut outcome, mut unread, since, content_passes, .. } = run;
     outcome.problems.append(&mut unread);
     outcome.new_copies = engine.take_copies();
     outcome.warnings = engine.take_warnings();
-    history.finish(is_on_server(pair, state)?, !outcome.problems.is_empty());
+    let copies = (content_passes > 0).then_some(&*outcome.copies);
+    notes.finish(is_on_server(pair, state)?, copies, !outcome.problems.is_empty());
     let mut edits = feed.take_edits();
-    edits.extend(history.take_edits());
+    edits.extend(Edit::notes(&mut notes));
     edits.extend(since.map(Edit::ScannedAt));
     edits.extend(Box::pin(super::folder_times::apply(engine, pair, state, &outcome)).await?);
     if pair.memory.watcher.is_none() || pair.memory.unsure_since.is_some() {
@@ -221,13 +211,13 @@ enum Progress {
 }
 
 /// What the passes of one round share.
-struct Run<'a> {
-    engine: &'a Engine,
-    pair: &'a Pair,
+pub(super) struct Run<'a> {
+    pub(super) engine: &'a Engine,
+    pub(super) pair: &'a Pair,
     state: &'a Arc<State>,
     feed: Feed,
     page: Option<FetchedPage>,
-    transfers: &'a mut RunningTransfers,
+    pub(super) transfers: &'a mut RunningTransfers,
     /// The plan of the previous slice, if its transfers may still be running.
     queued: Option<Box<QueuedPlan>>,
     /// The latest pass needs no further scan, if all its folders are settled.
@@ -239,25 +229,25 @@ struct Run<'a> {
     acknowledged: Option<String>,
     /// The latest pass left files to a later round.
     has_postponed: bool,
-    history: History,
-    reviews: Reviews,
+    notes: Notes,
+    restrictions: Restrictions,
+    /// How many joint plans were asked for, and whether the next pass begins with one.
+    joins: usize,
+    is_join_due: bool,
     /// It only takes part in a joint pass.
     is_joint: bool,
     capabilities: FsCapabilities,
-    outcome: Outcome,
+    pub(super) outcome: Outcome,
     /// What the last pass could not read.
     unread: Vec<Failure>,
-    failures: Failures,
-    move_failures: MoveFailures,
+    pub(super) attempts: Attempts,
     questions: Questions,
-    open_moves: OpenMoves,
+    readers: Readers,
     /// When the scan of the last content pass began, in milliseconds.
     since: Option<i64>,
     /// The base from before the server was restored from a backup.
     restored_over: BTreeMap<String, Base>,
-    /// Ids that were looked for in the server's trash.
-    restores: BTreeSet<String>,
-    content_passes: usize,
+    pub(super) content_passes: usize,
     move_passes: usize,
 }
 
@@ -268,7 +258,6 @@ impl<'a> Run<'a> {
         state: &'a Arc<State>,
         transfers: &'a mut RunningTransfers,
         capabilities: FsCapabilities,
-        history: History,
     ) -> Result<Self, Failure> {
         let missed = |since: i64| pair.memory.unsure_since.map_or(since, |from| from.min(since));
         let since = state.seen()?.map(missed);
@@ -290,19 +279,19 @@ impl<'a> Run<'a> {
             feed: Feed::new(share_id, pair.folder_id.clone())
                 .with_single_file(pair.file.clone())
                 .with_authors(engine.authors.clone()),
-            history,
-            reviews: Reviews::default(),
+            notes: state.notes(engine.world.wall().millis())?,
+            restrictions: Restrictions::load(state)?,
+            joins: 0,
+            is_join_due: false,
             is_joint: false,
             capabilities,
             outcome: Outcome::default(),
             unread: Vec::new(),
-            failures: Failures::default(),
-            move_failures: MoveFailures::default(),
+            attempts: Attempts::default(),
             questions: Questions::default(),
-            open_moves: OpenMoves::default(),
+            readers: Readers::default(),
             since,
             restored_over: BTreeMap::new(),
-            restores: BTreeSet::new(),
             content_passes: 0,
             move_passes: 0,
         })
@@ -311,7 +300,7 @@ impl<'a> Run<'a> {
     /// Runs one pass. Returns whether another is needed.
     async fn pass(&mut self, is_other_folder: bool) -> Result<bool, Failure> {
         let (engine, pair, state) = (self.engine, self.pair, self.state);
-        if std::mem::take(&mut self.reviews.is_due) {
+        if std::mem::take(&mut self.is_join_due) {
             Box::pin(self.plan_jointly()).await?;
         }
         if self.catch_up().await? {
@@ -330,9 +319,8 @@ impl<'a> Run<'a> {
         let (began, now) = (engine.world.now(), engine.world.wall().millis());
         let window = self.since.map(|since| since..=now);
         // Once the base is discarded, restricted content can only be traced in complete trees.
-        let is_traced =
-            (pair.merge || self.outcome.merged) && !self.history.restrictions.is_empty();
-        let is_whole = self.reviews.needs_whole_trees;
+        let is_traced = (pair.merge || self.outcome.merged) && !self.notes.marks.is_empty();
+        let is_whole = self.attempts.needs_whole_trees();
         let entries = if is_traced || is_whole { usize::MAX } else { pair.slice_entries };
         let may_import = self.transfers.is_in_foreground() && pair.file.is_none() && !is_whole;
         let (round, comparison) =
@@ -414,226 +402,8 @@ impl<'a> Run<'a> {
         let filters = self.state.filters()?;
         Ok(filters.select.iter().all(|folder| folder.id.is_some())
             && filters.unchecked.iter().all(|folder| folder.id.is_some())
-            && !self.history.has_seen_any()
+            && !self.notes.has_seen_any()
             && comparison.index.notes().parts.is_empty())
-    }
-
-    /// Plans and executes one slice. `scanned` is when the pass began its scan, in milliseconds.
-    async fn slice(
-        &mut self,
-        mut round: Round,
-        scanned: i64,
-        is_other_folder: bool,
-    ) -> Result<Progress, Failure> {
-        let (engine, pair, state) = (self.engine, self.pair, self.state);
-        let before = round.trees.local.keys().filter_map(|at| self.restored_over.get_key_value(at));
-        round.trees.before = before.map(|(path, base)| (path.clone(), base.clone())).collect();
-        let mut options = self.options(is_other_folder)?;
-        if let Some(file) = &pair.file {
-            return Box::pin(self.single_file(round, scanned, &options, &file.name)).await;
-        }
-        let mut skipped = leave_out_names(&mut round.trees, &options);
-        if self.postpone_open_moves(&mut round)
-            || self.transfers.cancel_outdated(&round).await?
-            || Box::pin(self.update_filters(&round)).await?
-            || self.resume_saves(&mut round).await?
-            || Box::pin(self.check_siblings(&mut round)).await?
-            || self.detach_left_behind(&round)?
-        {
-            return Ok(Progress::Restart);
-        }
-        // A replaced root says nothing about what the user has moved.
-        if !is_other_folder {
-            answers::identify(engine, pair, state, &mut round, &options).await?;
-        }
-        self.observe(&round, &options).await?;
-        let held = &mut self.move_failures;
-        let mut arrangement =
-            self.questions.arrange(engine, (pair, state), &mut round, &mut options, held).await?;
-        answers::keep_folder_times(pair, state, &round, &arrangement.frozen)?;
-        let kept_back = std::mem::take(&mut self.questions.kept_back);
-        if !kept_back.is_empty() {
-            left_behind::detach(state, &mut self.history, &round.trees, &kept_back)?;
-            return Ok(Progress::Restart);
-        }
-        if !arrangement.steps.is_empty() {
-            return Box::pin(self.begin_moves(round, &arrangement, &options)).await;
-        }
-        self.since = Some(scanned - TICK_MS);
-        self.content_passes += usize::from(round.is_first);
-        self.list_frozen(&mut round, &arrangement.frozen);
-        arrangement.frozen.extend(round.scan.blocked.iter().cloned());
-        round.leave_out(&arrangement.frozen);
-        let namesakes = round.leave_out_namesakes();
-        self.leave_out_transfers(&mut round);
-        exempt_from_guard(pair, &mut round, &mut options);
-        answers::compare(engine, pair, state, &mut round).await?;
-        state.check_anchor()?;
-        let mut plan = guard::plan(engine, pair, state, &mut round.trees, &options).await?;
-        review::keep_folders_of(&round.trees.waiting, &mut plan.steps);
-        let is_complete = plan.skipped.is_empty()
-            && plan.held.is_empty()
-            && options.stuck.is_empty()
-            && round.trees.waiting.is_empty()
-            && round.waiting_moves.is_empty()
-            && (self.transfers.is_empty() || self.queued.is_some());
-        round.complete_since = self.since.filter(|_| is_complete);
-        skipped.append(&mut plan.skipped);
-        self.report(&round, &plan, skipped);
-        self.outcome.left_alone.extend(namesakes);
-        self.report_open_moves(&round);
-        if self.transfers.is_empty() {
-            clear_parts(&pair.host, &round.scan.parts, &plan);
-        }
-        Box::pin(self.execute(round, plan, &options)).await
-    }
-
-    /// Makes the moves, unless something has to happen first.
-    async fn begin_moves(
-        &mut self,
-        mut round: Round,
-        moves: &Arrangement,
-        options: &Options,
-    ) -> Result<Progress, Failure> {
-        if self.drain().await? {
-            return Ok(Progress::Stop);
-        }
-        if self.hold_open_moves(&round, moves)
-            || self.transfers.make_way(&moves.steps).await?
-            || Box::pin(self.restore_carried(&round, options, &moves.steps)).await?
-        {
-            return Ok(Progress::Restart);
-        }
-        self.trace_destinations(&round.trees, moves).await?;
-        self.note_moves(&round.trees, &moves.steps)?;
-        kept::follow_moves(self.state, &round, &moves.steps)?;
-        self.protect(&mut round, &moves.steps)?;
-        self.make_moves(round, moves).await
-    }
-
-    /// Returns whether the slice has items that must stay local, so that its trees are outdated.
-    async fn update_filters(&mut self, round: &Round) -> Result<bool, Failure> {
-        let is_outdated = ignore_file::discover(self.engine, self.pair, self.state, round).await?
-            || kept::follow_local_moves(self.state, round)?;
-        if is_outdated && !round.is_first {
-            // The pass is repeated, so it does not count.
-            self.content_passes = self.content_passes.saturating_sub(1);
-        }
-        Ok(is_outdated)
-    }
-
-    fn leave_out_transfers(&mut self, round: &mut Round) {
-        let mut held = self.transfers.held_paths(round);
-        if self.queued.is_some() {
-            held.retain(|path| round.folders.contains(api_sync_core::split(path).0));
-        }
-        // For the deletion guard, these files are still there.
-        for path in held.iter().filter(|path| round.trees.local.contains_key(*path)) {
-            for folder in super::folders::chain(api_sync_core::split(path).0).chain([""]) {
-                let is_synced = round.trees.base.contains_key(path);
-                let count = round.trees.omitted.entry(folder.to_owned()).or_default();
-                *count += usize::from(is_synced || (folder.is_empty() && *count == 0));
-            }
-        }
-        round.leave_out(&held);
-    }
-
-    fn executor(&mut self, round: Round) -> Executor<'_> {
-        let (engine, pair, state) = (self.engine, self.pair, self.state);
-        Executor::new(engine, pair, state, &mut self.feed, self.transfers, round)
-    }
-
-    /// Records the result of a plan. Returns whether the round has to stop.
-    fn record(&mut self, steps: &[Step], done: Done) -> bool {
-        let is_stopped = done.stopped;
-        let is_last = is_stopped || self.content_passes >= CONTENT_PASSES_MAX;
-        self.failures.take(self.engine, steps, done, is_last, &mut self.outcome);
-        is_stopped
-    }
-
-    /// Picks up the saves of which an earlier pass saw only a part. Returns whether the trees are
-    /// outdated.
-    async fn resume_saves(&mut self, round: &mut Round) -> Result<bool, Failure> {
-        round.trees.set_aside = self.history.set_aside();
-        round.trees.fresh = self.history.fresh(&round.trees);
-        for Departure { path, base, .. } in self.history.interrupted_saves(&round.trees) {
-            if self.restores.insert(base.id().to_owned())
-                && restore::file(&self.engine.client, base.id()).await?
-            {
-                self.state.write(&[Edit::Base { path, base, chunks: None }])?;
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
-    async fn observe(&mut self, round: &Round, options: &Options) -> Result<(), Failure> {
-        let is_on_server = is_on_server(self.pair, self.state)?;
-        let folder = (self.engine, self.pair, &**self.state);
-        Box::pin(self.history.observe(folder, is_on_server, round, options)).await
-    }
-
-    /// Finds the origins of what the steps write, and stores the evidence before they change it.
-    fn protect(&mut self, round: &mut Round, steps: &[Step]) -> Result<(), Failure> {
-        let root = self.pair.folder_id.as_deref();
-        round.protection = protection::plan(&mut self.history, &round.trees, steps, root);
-        Ok(self.state.write(&self.history.take_edits())?)
-    }
-
-    fn options(&self, other_folder: bool) -> Result<Options, Failure> {
-        let (pair, now) = (self.pair, time_in_name(self.engine.world.wall()));
-        Ok(Options {
-            policy: pair.policy,
-            folds_case: self.capabilities.folds_case,
-            folds_fully: self.capabilities.folds_fully,
-            needs_portable_names: pair.host.platform() == Platform::Windows,
-            keeps_marks: self.capabilities.keeps_marks,
-            mark: format!("{}{} {now})", index::CONFLICT_MARK, pair.device.name),
-            other_folder,
-            accept_deletions: pair.accept_deletions,
-            detects_unmounts: true,
-            has_trash: true,
-            last_scan: self.since.map(|since| since.saturating_mul(1_000_000)),
-            held: self.state.held()?,
-            refused: self.move_failures.refused.clone(),
-            stuck: self.move_failures.stuck.clone(),
-        })
-    }
-
-    async fn make_moves(&mut self, round: Round, moves: &Arrangement) -> Result<Progress, Failure> {
-        self.move_passes += 1;
-        if self.move_passes > MOVE_PASSES_MAX {
-            self.outcome.problems.push(moving_too_fast());
-            return Ok(Progress::Stop);
-        }
-        let executor = self.executor(round);
-        let failed = moves::run(executor, moves).await?;
-        for (at, error) in failed {
-            self.move_failures.take(&moves.steps[at], &moves.owners[at], error, &mut self.outcome);
-        }
-        Ok(Progress::Restart)
-    }
-
-    /// The last pass decides what is reported as not synced.
-    fn report(&mut self, round: &Round, plan: &Plan, skipped: Vec<Skipped>) {
-        let outcome = &mut self.outcome;
-        if round.is_first {
-            outcome.held = HeldDeletions::of(plan);
-            outcome.left_alone.clone_from(&round.scan.left_alone);
-            outcome.copies.clone_from(&round.copies);
-            outcome.elsewhere.clone_from(&round.neighbours);
-            outcome.open.clone_from(&round.open);
-            self.unread.clear();
-        }
-        self.unread.extend_from_slice(&round.scan.problems);
-        outcome.left_alone.extend(skipped.into_iter().map(|Skipped { path, reason }| {
-            SkippedItem {
-                reason: skip_message(&reason, &path, self.pair.policy),
-                path,
-                cause: (&reason).into(),
-            }
-        }));
-        outcome.left_alone.sort_by(|a, b| a.path.cmp(&b.path));
     }
 }
 
@@ -649,31 +419,6 @@ async fn refuse_upload_only(engine: &Engine, pair: &Pair, round: &Round) -> Resu
         return Err(Cause::UploadOnly.into());
     }
     Ok(())
-}
-
-/// Lets the deletions of tools pass, also those that were held while the tool was still running.
-fn exempt_from_guard(pair: &Pair, round: &mut Round, options: &mut Options) {
-    let exempt = regenerated::paths(&pair.host, &pair.root, &round.scan, &round.trees);
-    for (_, base) in round.trees.base.iter().filter(|(path, _)| is_within(&exempt, path)) {
-        options.held.remove(base.id());
-    }
-    round.trees.regenerated = exempt;
-}
-
-/// Deletes partial downloads that the plan does not resume.
-fn clear_parts(host: &Host, parts: &[PathBuf], plan: &Plan) {
-    let wanted = plan.steps.iter().filter_map(|step| match step {
-        Step::Download { path, version_id, .. } => Some(scan::part_name(path, version_id)),
-        _ => None,
-    });
-    let wanted: BTreeSet<String> = wanted.collect();
-    let is_wanted = |part: &PathBuf| {
-        part.file_name().is_some_and(|name| wanted.contains(&*name.to_string_lossy()))
-    };
-    for part in parts.iter().filter(|part| !plan.is_paused && !is_wanted(part)) {
-        // Another run may be writing it.
-        let _ = host.clear_part(part);
-    }
 }
 
 /// Closes the conflicts that an upload raised by losing a race. Its content has been sent again as

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use api_sync_core::{Base, BaseFile, Local, Remote, Stamp, Step, folded, join, split};
+use api_sync_core::{Base, BaseFile, Local, Original, Remote, Stamp, Step, folded, split};
 use node_base::limits::BATCH_ITEMS_MAX;
 use tokio::sync::watch;
 
@@ -13,12 +13,10 @@ use crate::local::ignore_files;
 use crate::local::index::CONFLICT_MARK;
 use crate::reconcile::declare;
 use crate::reconcile::execute::Executor;
-use crate::reconcile::protection::Origin;
 use crate::reconcile::running::{JobContext, lasting};
 use crate::state::Edit;
 use crate::transfer::batch_download;
 use crate::transfer::chunking::SMALL_MAX;
-use crate::transfer::conflict_copy::Original;
 use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::jobs::{self, Batch, Job};
 use crate::transfer::upload::{Destination, Small, Source, fits_batch};
@@ -47,15 +45,6 @@ fn is_oversized_ignore_file(step: &Step) -> bool {
     matches!(step, Step::Download { .. })
         && volume(step) > ignore_files::BYTES_MAX as u64
         && folded(split(step.path()).1) == folded(IGNORE_FILE)
-}
-
-/// Whether a step is an upload that does not depend on the folders that the server still lacks.
-fn is_ready_upload(step: &Step, missing: &BTreeSet<&str>) -> bool {
-    let (folder, name) = split(step.path());
-    // The original of a conflict copy may be one of those folders.
-    matches!(step, Step::Upload { .. })
-        && !missing.contains(folder)
-        && !name.contains(CONFLICT_MARK)
 }
 
 impl Executor<'_> {
@@ -106,9 +95,14 @@ impl Executor<'_> {
                 missing.remove(step.path());
             }
             // Otherwise all origins are declared before the first upload.
-            if !missing.is_empty() && self.round.protection.writes.is_empty() {
-                let ready = waiting.extract_if(.., |step| is_ready_upload(step, &missing));
-                self.queue_steps(ready);
+            if !missing.is_empty() && self.round.origins.writes.is_empty() {
+                // The original of a conflict copy may be one of the missing folders.
+                let ready = Vec::from_iter(waiting.extract_if(.., |step| {
+                    matches!(step, Step::Upload { .. })
+                        && !missing.contains(split(step.path()).0)
+                        && !self.round.origins.conflicts.contains_key(step.path())
+                }));
+                self.queue_steps(ready.into_iter());
             }
         }
         for step in waiting.extract_if(.., |it| is_oversized_ignore_file(it)) {
@@ -146,13 +140,8 @@ impl Executor<'_> {
     /// Declares the origins of the uploads. Returns the paths that must not be uploaded.
     async fn declare(&mut self, steps: &[Step]) -> Result<BTreeSet<String>, Failure> {
         let uploads = || steps.iter().filter(|step| matches!(step, Step::Upload { .. }));
-        // Every release gives the copy of a conflicting edit the permissions of its original.
-        let is_edit = |step| self.original(step).is_some_and(|it| it.base_version_id.is_some());
-        let origins = uploads().filter_map(|step| {
-            let origins = self.round.protection.writes.get(step.path())?;
-            (!is_edit(step)).then(|| (step.path().to_owned(), origins.clone()))
-        });
-        let origins = origins.collect();
+        let origins = uploads().filter_map(|it| self.round.origins.writes.get_key_value(it.path()));
+        let origins = origins.map(|(path, all)| (path.clone(), all.clone())).collect();
         let mut refused = declare::send(self, origins).await?;
         let paths = refused.keys().cloned().collect();
         for step in uploads() {
@@ -248,34 +237,11 @@ impl Executor<'_> {
             && (self.round.is_sliced || !self.state.holds_bytes(planned / 4).unwrap_or(true))
     }
 
-    /// The item that a new file lost its name to, if it is a conflict copy made by this device. The
-    /// name alone tells, so this also holds after a crash or a refused upload.
+    /// Returns the item that a conflict copy lost its name to, unless that could not be created.
     fn original(&self, step: &Step) -> Option<Original> {
-        let Step::Upload { path, replaces: None, .. } = step else { return None };
-        let (folder, name) = split(path);
-        let (stem, rest) = name.rsplit_once(CONFLICT_MARK)?;
-        let rest = rest.strip_prefix(&self.pair.device.name)?.strip_prefix(' ')?;
-        let name = format!("{stem}{}", rest.split_once(')')?.1);
-        let origins = self.round.protection.writes.get(path).map_or(&[][..], Vec::as_slice);
-        let path = join(folder, &name);
-        let remote = self.round.trees.remote.get(&path)?;
-        // The server chooses the name of a copy, so a declaration of other origins would miss it.
-        let is_original = |origin: &Origin| origin.ids.first().is_some_and(|id| id == remote.id());
-        if !origins.iter().all(is_original) {
-            return None;
-        }
-        let Remote::File(file) = remote else {
-            return Some(Original { name, file: None, base_version_id: None });
-        };
-        let synced = match self.round.trees.base.get(&path) {
-            Some(Base::File(base)) if base.id == file.id => Some(&base.version_id),
-            _ => None,
-        };
-        // After a restore, the server may not know the recorded version.
-        let recorded = origins.iter().filter_map(|it| synced.and(it.version_id.as_ref()));
-        let base_version_id =
-            synced.into_iter().chain(recorded).find(|id| **id != file.version_id).cloned();
-        Some(Original { name, file: Some(file.clone()), base_version_id })
+        let original = self.round.origins.conflicts.get(step.path())?;
+        let path = api_sync_core::join(split(step.path()).0, &original.name);
+        self.round.trees.remote.contains_key(&path).then(|| original.clone())
     }
 
     fn source(&self, path: &str, stamp: Stamp, executable: bool) -> Source {

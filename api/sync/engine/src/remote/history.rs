@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use api_client::{CallError, Client, SnapshotLines};
 use api_sync_core::{
-    ExistingCopy, ItemPlace, KnownItem, KnownVersion, Remote, ShareHistory, folded, split,
+    ExistingCopy, ItemPlace, KnownItem, KnownVersion, Notes, Remote, ShareHistory, folded, split,
 };
 use api_types::v1::folders::ROOT;
 use api_types::v1::share_history::{ShareHistoryItem, ShareHistoryLine, ShareHistoryVersion};
 use node_base::FolderId;
 
-use crate::remote::restrictions::{Restrictions, is_unsupported};
+use crate::remote::restrictions::is_unsupported;
 use crate::state::{State, StateError};
 
 /// Returns `None` if the server lacks the route.
@@ -92,7 +92,7 @@ fn known_item(item: ShareHistoryItem) -> KnownItem {
 pub(crate) fn of_present(
     state: &State,
     root: &str,
-    restrictions: &Restrictions,
+    notes: &Notes,
 ) -> Result<ShareHistory, StateError> {
     let (nodes, mut history) = (state.view()?.nodes, ShareHistory::default());
     let mut folders = vec![root.to_owned()];
@@ -109,7 +109,7 @@ pub(crate) fn of_present(
                 Remote::Folder(_) => {}
             }
             let place = Some(ItemPlace { folder: folder.clone(), name });
-            let is_restricted = restrictions.contains(&id);
+            let is_restricted = notes.is_restricted(&id);
             let item = KnownItem { is_folder, place, is_deleted: false, is_restricted, versions };
             history.items.insert(id, item);
         }

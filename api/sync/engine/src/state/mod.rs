@@ -22,7 +22,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use api_sync_core::{Base, BaseFile, RemoteFile, Stamp, rebased, split};
+pub use api_sync_core::Chunk;
+use api_sync_core::{Base, BaseFile, NoteRow, Notes, RemoteFile, Stamp, rebased, split};
 use node_base::Sha256;
 use node_base::plant::{self, Bug};
 use redb::{
@@ -37,15 +38,15 @@ use crate::host::Host;
 use crate::local::disk::FsCapabilities;
 use crate::state::changes::{CHANGED, CHANGED_IDS, SUMMARIES, Summary};
 use crate::state::nodes::CHILDREN;
-use crate::state::records::{CopyCheck, DepartureRecord, Filters, Marks};
+use crate::state::records::{CopyCheck, Filters};
 
 /// The size of the page cache. The operating system caches the file too.
 pub const CACHE_BYTES: usize = 32 << 20;
 /// The same in a process that keeps several folders open.
 pub const SMALL_CACHE_BYTES: usize = 1 << 20;
 
-/// `case`, `copy`, `cursor`, `filters`, `folder`, `format`, `held`, `marks`, `restrictions`,
-/// `restrictions_cursor`, `seen`, `settings`, `undated`, `unsent`, `write_access`.
+/// `case`, `copy`, `cursor`, `filters`, `folder`, `format`, `full_case`, `marks`,
+/// `restrictions_cursor`, `seen`, `settings`, `undated`, `write_access`.
 const META: TableDefinition<'_, &str, &str> = TableDefinition::new("meta");
 /// path → [`Base`].
 const BASE: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("base");
@@ -55,8 +56,8 @@ const CHUNKS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("chunks");
 const PLACES: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("places");
 /// path → the [`Base`] and the [`Chunk`]s that an item had when it was excluded.
 const EXCLUDED: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("excluded");
-/// An opaque key → [`DepartureRecord`].
-const DEPARTURES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("departures");
+/// `kind/item` → a row of the [`Notes`].
+const NOTES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("notes");
 /// id → [`Node`].
 const NODES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("nodes");
 /// An upload's destination → [`Resume`].
@@ -64,12 +65,6 @@ const UPLOADS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("uploads"
 
 /// path → the change time of this program's own write, in milliseconds.
 const OWN: TableDefinition<'_, &str, i64> = TableDefinition::new("own");
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Chunk {
-    pub hash: Sha256,
-    pub size: u32,
-}
 
 /// Where a local file had a chunk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,18 +116,12 @@ pub enum Edit {
     Settings(String),
     Filters(Filters),
     CopyCheck(CopyCheck),
-    /// The ids whose deletion waits for confirmation.
-    Held(BTreeSet<String>),
     /// The topmost new folders whose modification times are still to be set.
     Undated(BTreeSet<String>),
     WriteAccess(write_access::WriteAccess),
-    Marks(Marks),
     /// The position in the change feed at which the marks were current.
     MarksCursor(String),
-    Departure {
-        key: String,
-        record: Option<DepartureRecord>,
-    },
+    Note(NoteRow),
     /// Stores a batch, or removes it if it is empty.
     Intents {
         key: u64,
@@ -178,6 +167,13 @@ pub enum Edit {
     },
 }
 
+impl Edit {
+    /// Returns the edits that store what has changed in the notes.
+    pub(crate) fn notes(notes: &mut Notes) -> Vec<Self> {
+        notes.take_changes().into_iter().map(Self::Note).collect()
+    }
+}
+
 fn failed(error: impl Into<redb::Error>) -> StateError {
     StateError::Database(error.into())
 }
@@ -220,8 +216,9 @@ impl State {
         let _ = host.files().make_private(path);
         let mut write = database.begin_write().map_err(failed)?;
         write.set_quick_repair(true);
-        upgrade::run(&write)?;
-        for table in [BASE, CHUNKS, DEPARTURES, EXCLUDED, NODES, SUMMARIES, UPLOADS] {
+        let ledger = ledger::LedgerWriter::new(host, path);
+        upgrade::run(&write, &ledger.ledger)?;
+        for table in [BASE, CHUNKS, EXCLUDED, NODES, NOTES, SUMMARIES, UPLOADS] {
             write.open_table(table).map_err(failed)?;
         }
         for set in [CHANGED, CHANGED_IDS, CHILDREN] {
@@ -231,10 +228,11 @@ impl State {
         write.open_table(PLACES).map_err(failed)?;
         write.open_table(OWN).map_err(failed)?;
         write.commit().map_err(failed)?;
+        upgrade::clean_up(&ledger.ledger);
         let state = Self {
             host: host.clone(),
             database,
-            ledger: ledger::LedgerWriter::new(host, path),
+            ledger,
             shared,
             receipts: path.with_extension(receipts::EXTENSION),
             has_failed: AtomicBool::new(false),
@@ -315,11 +313,6 @@ impl State {
         self.record("filters")
     }
 
-    /// The ids whose deletion waits for confirmation.
-    pub fn held(&self) -> Result<BTreeSet<String>, StateError> {
-        self.record("held")
-    }
-
     pub(crate) fn copy_check(&self) -> Result<CopyCheck, StateError> {
         self.record("copy")
     }
@@ -328,13 +321,19 @@ impl State {
         self.record("undated")
     }
 
-    /// Returns the marks, and the cursor at which they were current.
-    pub fn marks(&self) -> Result<(Marks, Option<String>), StateError> {
-        Ok((self.record("restrictions")?, self.meta("restrictions_cursor")?))
+    /// `now_ms` dates the notes that are added.
+    pub fn notes(&self, now_ms: i64) -> Result<Notes, StateError> {
+        let (read, mut notes) = (self.database.begin_read().map_err(failed)?, Notes::new(now_ms));
+        for row in read.open_table(NOTES).map_err(failed)?.iter().map_err(failed)? {
+            let (key, value) = row.map_err(failed)?;
+            notes.load(key.value(), value.value())?;
+        }
+        Ok(notes)
     }
 
-    pub fn departures(&self) -> Result<BTreeMap<String, DepartureRecord>, StateError> {
-        self.all(DEPARTURES)
+    /// Returns the cursor at which the marks of restricted items were current.
+    pub(crate) fn marks_cursor(&self) -> Result<Option<String>, StateError> {
+        self.meta("restrictions_cursor")
     }
 
     fn record<T: DeserializeOwned + Default>(&self, key: &str) -> Result<T, StateError> {
@@ -429,7 +428,7 @@ fn apply_all(write: WriteTransaction, edits: &[Edit]) -> Result<(), StateError> 
 
 fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
     match edit {
-        Edit::Base { .. } | Edit::Own { .. } | Edit::Node { .. } | Edit::Departure { .. } => {
+        Edit::Base { .. } | Edit::Own { .. } | Edit::Node { .. } | Edit::Note(_) => {
             rows::apply(write, std::slice::from_ref(edit))
         }
         Edit::Forget { path } => forget(write, &[BASE, CHUNKS, EXCLUDED], path),
@@ -448,10 +447,8 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
         Edit::AddIntents { key, more } => intents::add(write, *key, more),
         Edit::ForgetIntents => intents::clear(write),
         Edit::Exclude { path } => exclude(write, path),
-        Edit::Held(ids) => set_meta(write, "held", &serde_json::to_string(ids)?),
         Edit::Undated(paths) => set_meta(write, "undated", &serde_json::to_string(paths)?),
         Edit::WriteAccess(it) => set_meta(write, "write_access", &serde_json::to_string(it)?),
-        Edit::Marks(marks) => set_meta(write, "restrictions", &serde_json::to_string(marks)?),
         Edit::MarksCursor(cursor) => set_meta(write, "restrictions_cursor", cursor),
         Edit::LeftBehind { path } => {
             for (key, value) in below(write, BASE, path)? {

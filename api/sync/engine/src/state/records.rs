@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_sync_core::{Departure, Inode, Stage};
+use api_sync_core::Inode;
 use node_base::{Sha256, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -75,40 +75,6 @@ pub struct SelectedFolder {
     pub path: String,
     /// `None` until the server has it.
     pub id: Option<String>,
-}
-
-/// The items that have restrictions of their own.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Marks {
-    pub items: BTreeMap<String, Mark>,
-    /// The server does not list restrictions, so only the items that were looked up are here.
-    pub is_unlisted: bool,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Mark {
-    /// With the server's fingerprint of the restrictions.
-    Listed(String),
-    /// Known from its ACL, or from another synced folder.
-    Assumed,
-    /// It went out of sight: it was restricted, or only moved to another share.
-    Hidden,
-    /// The server does not list restrictions, and the user may not read the ACL.
-    Unreadable,
-    /// A restore from a backup, noticed at `at` milliseconds, left it with other restrictions.
-    Lost { fingerprint: Option<String>, at: i64 },
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DepartureRecord {
-    pub departure: Departure,
-    /// The temporary files that were beside a file when it was deleted.
-    pub drafts: Vec<Inode>,
-    /// When it was noticed, in milliseconds.
-    pub at: i64,
-    pub stage: Stage,
-    /// The content of a restricted file that the user has deleted. Otherwise it is empty.
-    pub chunks: Vec<super::Chunk>,
 }
 
 /// The version that a download is about to put in place.

@@ -2,30 +2,27 @@
 
 use std::collections::BTreeSet;
 
-use api_sync_core::{Base, split};
+use api_sync_core::{Base, NoteRow, split};
 use node_base::limits::CDC_MIN;
 use redb::{ReadableTable, Table, WriteTransaction};
 use serde::Serialize;
 
 use super::changes::{self, CHANGED, CHANGED_IDS};
 use super::nodes::OpenNodes;
-use super::{BASE, CHUNKS, Chunk, DEPARTURES, Edit, OWN, PLACES, Place, StateError, failed};
+use super::{BASE, CHUNKS, Chunk, Edit, NOTES, OWN, PLACES, Place, StateError, failed};
 
 type PathTable<'a> = Table<'a, &'static str, &'static [u8]>;
 
 /// Returns whether [`apply`] handles the edit.
 pub(super) fn is_row_edit(edit: &Edit) -> bool {
-    matches!(
-        edit,
-        Edit::Base { .. } | Edit::Own { .. } | Edit::Node { .. } | Edit::Departure { .. }
-    )
+    matches!(edit, Edit::Base { .. } | Edit::Own { .. } | Edit::Node { .. } | Edit::Note(_))
 }
 
 /// Applies those of the edits for which [`is_row_edit`] holds.
 pub(super) fn apply(write: &WriteTransaction, edits: &[Edit]) -> Result<(), StateError> {
     let mut nodes = OpenNodes::open(write)?;
     let mut own = write.open_table(OWN).map_err(failed)?;
-    let mut departures = write.open_table(DEPARTURES).map_err(failed)?;
+    let mut notes = write.open_table(NOTES).map_err(failed)?;
     let (mut entries, mut changed_ids) = (Vec::new(), BTreeSet::new());
     for edit in edits {
         match edit {
@@ -36,9 +33,11 @@ pub(super) fn apply(write: &WriteTransaction, edits: &[Edit]) -> Result<(), Stat
                 own.insert(path.as_str(), *ctime_ms).map_err(failed)?;
             }
             Edit::Node { id, node } => nodes.set(id, node.as_ref(), &mut changed_ids)?,
-            Edit::Departure { key, record: Some(record) } => insert(&mut departures, key, record)?,
-            Edit::Departure { key, record: None } => {
-                departures.remove(key.as_str()).map_err(failed)?;
+            Edit::Note(NoteRow { key, value: Some(value) }) => {
+                notes.insert(key.as_str(), value.as_slice()).map_err(failed)?;
+            }
+            Edit::Note(NoteRow { key, value: None }) => {
+                notes.remove(key.as_str()).map_err(failed)?;
             }
             _ => {}
         }

@@ -7,10 +7,11 @@
 //! | 3 | the server's items have an index by folder; changed folders are tracked |
 //! | 4 | intents replace the list of downloads; excluded items keep their base |
 //! | 5 | a departure has chunks; items that stay local are stored apart from the patterns |
+//! | 6 | one table of notes replaces the departures, two entries of `meta` and four ledger files |
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use api_sync_core::{Base, BaseFile, Inode, Stamp, split};
+use api_sync_core::{Base, BaseFile, DepartureRecord, Inode, Mark, Notes, Stamp, split};
 use redb::{ReadableTable, TableDefinition, WriteTransaction};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -18,9 +19,10 @@ use serde::de::DeserializeOwned;
 use super::changes::{self, CHANGED, CHANGED_IDS};
 use super::decode;
 use super::intents::{self, Intent, IntentBatch, LocalEffect, LocalPlace};
+use super::ledger::Ledger;
 use super::nodes::{OpenNodes, index_key};
-use super::records::{DepartureRecord, PlannedDownload};
-use super::{BASE, DEPARTURES, META, Node, Resume, StateError, UPLOADS, failed, put, set_meta};
+use super::records::PlannedDownload;
+use super::{BASE, Edit, META, Node, Resume, StateError, UPLOADS, failed, put, rows, set_meta};
 
 type Upgrade = fn(&WriteTransaction) -> Result<(), StateError>;
 
@@ -28,13 +30,18 @@ type Upgrade = fn(&WriteTransaction) -> Result<(), StateError>;
 const UPGRADES: [Upgrade; 4] = [from_version_1, from_version_2, from_version_3, from_version_4];
 
 /// The version that this client writes.
-pub(super) const VERSION: usize = UPGRADES.len() + 1;
+pub(super) const VERSION: usize = 6;
+
+/// A table of versions 3 to 5.
+const DEPARTURES: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("departures");
+/// The ledger's records that version 6 keeps as notes.
+const RECORDS: [&str; 4] = ["deletions", "left", "mounts", "moved"];
 
 /// Brings the state to [`VERSION`] within the transaction.
 ///
 /// # Errors
 /// [`StateError::Format`] if a newer client wrote it.
-pub(super) fn run(write: &WriteTransaction) -> Result<(), StateError> {
+pub(super) fn run(write: &WriteTransaction, ledger: &Ledger) -> Result<(), StateError> {
     let stored = {
         let meta = write.open_table(META).map_err(failed)?;
         meta.get("format").map_err(failed)?.map(|value| value.value().to_owned())
@@ -43,9 +50,19 @@ pub(super) fn run(write: &WriteTransaction) -> Result<(), StateError> {
         let version =
             stored.parse::<usize>().ok().filter(|version| (1..=VERSION).contains(version));
         let version = version.ok_or(StateError::Format(stored, VERSION))?;
-        UPGRADES[version - 1..].iter().try_for_each(|upgrade| upgrade(write))?;
+        if version < VERSION {
+            UPGRADES[version - 1..].iter().try_for_each(|upgrade| upgrade(write))?;
+            from_version_5(write, ledger)?;
+        }
     }
     set_meta(write, "format", &VERSION.to_string())
+}
+
+/// Removes the files that an upgrade has imported. Call it after the commit.
+pub(super) fn clean_up(Ledger { host, path }: &Ledger) {
+    for error in RECORDS.iter().filter_map(|name| host.remove_private(&path.join(name)).err()) {
+        tracing::debug!(%error, "an imported record cannot be removed");
+    }
 }
 
 fn convert<Old: DeserializeOwned, New: Serialize>(
@@ -151,26 +168,35 @@ fn from_version_4(write: &WriteTransaction) -> Result<(), StateError> {
     })
 }
 
-#[cfg(test)]
-mod tests {
-    use api_sync_core::{Base, Cause, Departure, Inode, Stage};
-    use redb::backends::InMemoryBackend;
-
-    use super::{DEPARTURES, DepartureRecord, decode, put, run, set_meta};
-
-    #[test]
-    fn a_departure_of_version_4_is_kept() {
-        let database =
-            redb::Database::builder().create_with_backend(InMemoryBackend::new()).unwrap();
-        let write = database.begin_write().unwrap();
-        let (drafts, inode) = (vec![Inode { number: 3, born: 4 }], Inode { number: 1, born: 2 });
-        let (base, path) = (Base::Folder { id: "fld_1".into(), inode }, "hr".to_owned());
-        let departure = Departure { cause: Cause::Missing, path, base, folders: Vec::new() };
-        set_meta(&write, "format", "4").unwrap();
-        put(&write, DEPARTURES, "key", &(&departure, &drafts, 7_i64, Stage::Past)).unwrap();
-        run(&write).unwrap();
-        let expected =
-            DepartureRecord { departure, drafts, at: 7, stage: Stage::Past, chunks: Vec::new() };
-        assert_eq!(decode(&write.open_table(DEPARTURES).unwrap(), "key").unwrap(), Some(expected));
+/// The next pass notes the conflict copies on the disk, and lists all restrictions again.
+fn from_version_5(write: &WriteTransaction, ledger: &Ledger) -> Result<(), StateError> {
+    #[derive(Default, serde::Deserialize)]
+    struct Marks {
+        items: BTreeMap<String, Mark>,
     }
+    fn take<T: DeserializeOwned + Default>(
+        write: &WriteTransaction,
+        key: &str,
+    ) -> Result<T, StateError> {
+        let mut meta = write.open_table(META).map_err(failed)?;
+        let json = meta.remove(key).map_err(failed)?;
+        Ok(json.map(|it| serde_json::from_str(it.value())).transpose()?.unwrap_or_default())
+    }
+
+    let (mut notes, [deletions, left, mounts, moved]) = (Notes::default(), RECORDS);
+    for row in write.open_table(DEPARTURES).map_err(failed)?.iter().map_err(failed)? {
+        let (key, value) = row.map_err(failed)?;
+        notes.departures.insert(key.value().to_owned(), postcard::from_bytes(value.value())?);
+    }
+    write.delete_table(DEPARTURES).map_err(failed)?;
+    write.open_table(META).map_err(failed)?.remove("restrictions_cursor").map_err(failed)?;
+    notes.marks.replace(take::<Marks>(write, "restrictions")?.items);
+    notes.set_held(&take(write, "held")?);
+    notes.set_series(ledger.load(deletions)?.unwrap_or_default());
+    notes.left_at.replace(ledger.load(left)?.unwrap_or_default());
+    notes.moved.replace(ledger.load(moved)?.unwrap_or_default());
+    let mounts: Vec<Inode> = ledger.load(mounts)?.unwrap_or_default();
+    mounts.into_iter().for_each(|inode| notes.add_mount(inode));
+    notes.miss_conflicts();
+    rows::apply(write, &Edit::notes(&mut notes))
 }

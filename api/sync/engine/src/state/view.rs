@@ -6,7 +6,9 @@ use api_sync_core::Base;
 use redb::{ReadOnlyTable, ReadableDatabase, ReadableTable, ReadableTableMetadata};
 
 use super::changes::{SUMMARIES, Summary};
+use super::ledger::Ledger;
 use super::nodes::{CHILDREN, StoredNodes};
+use super::records::Filters;
 use super::{BASE, Chunk, EXCLUDED, NODES, OWN, State, StateError, decode, failed};
 
 pub(crate) type ExcludedEntry = (Base, Option<Vec<Chunk>>);
@@ -20,7 +22,31 @@ pub struct View {
     own: ReadOnlyTable<&'static str, i64>,
 }
 
+/// A state for code that must not change it.
+pub(crate) struct Reader<'a> {
+    pub(crate) view: View,
+    state: &'a State,
+}
+
+impl Reader<'_> {
+    pub(crate) fn chunks(&self, path: &str) -> Result<Option<Vec<Chunk>>, StateError> {
+        self.state.chunks(path)
+    }
+
+    pub(crate) fn filters(&self) -> Result<Filters, StateError> {
+        self.state.filters()
+    }
+
+    pub(crate) fn ledger(&self) -> &Ledger {
+        self.state.ledger()
+    }
+}
+
 impl State {
+    pub(crate) fn reader(&self) -> Result<Reader<'_>, StateError> {
+        Ok(Reader { view: self.view()?, state: self })
+    }
+
     pub fn view(&self) -> Result<View, StateError> {
         let read = self.database.begin_read().map_err(failed)?;
         let rows = read.open_table(NODES).map_err(failed)?;

@@ -3,7 +3,7 @@
 //! The server then records the conflict, names the copy, and gives it the permissions of the
 //! original.
 
-use api_sync_core::RemoteFile;
+use api_sync_core::Original;
 use api_types::v1::conflicts::Strategy;
 use api_types::v1::sync::{ApplyChange, ApplyStatus, ApplyType};
 use api_types::v1::{Item, ItemType};
@@ -14,15 +14,6 @@ use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::intent;
 use crate::transfer::jobs::Moved;
 use crate::transfer::upload::{self, Destination, Sent, Source};
-
-/// The item on the server that kept the name.
-pub struct Original {
-    pub name: String,
-    /// `None` for a folder.
-    pub file: Option<RemoteFile>,
-    /// The version that the local edit was made from, if it is known and not the current one.
-    pub base_version_id: Option<String>,
-}
 
 /// Returns the copy on the server, unless the original now has this very content.
 pub async fn send(

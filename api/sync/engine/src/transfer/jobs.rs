@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use api_client::Client;
-use api_sync_core::{RemoteFile, Step};
+use api_sync_core::{Original, RemoteFile, Step};
 use api_types::Patch;
 use api_types::v1::files::PatchFile;
 use node_base::Sha256;
@@ -19,7 +19,7 @@ use crate::remote::device::Device;
 use crate::remote::feed::remote_file;
 use crate::state::{Chunk, Edit, State};
 use crate::transfer::batch_download;
-use crate::transfer::conflict_copy::{self, Original};
+use crate::transfer::conflict_copy;
 use crate::transfer::download::{self, ChunkSource, DownloadSpec, Fetched, Finder};
 use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::scope::Scope;

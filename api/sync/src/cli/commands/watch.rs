@@ -164,7 +164,7 @@ impl Frontend for Terminal<'_> {
         let output = self.cli.output;
         self.was_suspended.store(false, Ordering::Relaxed);
         self.reporter.report(output, outcome, None);
-        if let Some(failure) = outcome.held.failure().filter(|_| outcome.held != self.held) {
+        if let Some(failure) = outcome.held_failure().filter(|_| outcome.held != self.held) {
             output.failure(&failure);
         }
         self.held.clone_from(&outcome.held);

@@ -18,7 +18,7 @@ use super::{FileStat, Kind, fill, is_absence};
 use crate::host::{FileType, Host, OpenFile, OpenMode, Stat};
 use crate::local::editors;
 use crate::local::index::CONFLICT_MARK;
-use crate::local::scan::{PART_PREFIX, PART_SUFFIX};
+use crate::local::scan::{PART_PREFIX, PART_SUFFIX, copy_marker};
 use crate::local::trash::time_in_name;
 use node_base::plant::{self, Bug};
 
@@ -141,6 +141,11 @@ impl<'a> Displacement<'a> {
             self.origin.with_file_name(marked.unwrap_or_else(|_| format!("{name}{mark}")))
         });
         for path in std::iter::once(self.origin.clone()).chain(copies) {
+            // Without its marker, a copy is uploaded as an ordinary file.
+            if path != self.origin && matches!(self.host.lookup(&path), Ok(None)) {
+                let mode = OpenMode::Write { private: true, must_be_new: false };
+                drop(self.host.files().open(&copy_marker(&path), mode));
+            }
             match self.host.rename_no_replace(&self.hidden, &path) {
                 Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
                 other => return other,

@@ -5,7 +5,6 @@
 
 pub(super) mod handover;
 pub(crate) mod origin;
-pub(super) mod restrict;
 pub(super) mod returns;
 pub(crate) mod siblings;
 pub(super) mod suspects;
@@ -27,7 +26,7 @@ pub(super) fn is_final(error: &CallError) -> bool {
 }
 
 /// Separates a refusal from a failure after which the request is repeated.
-fn verdict<T>(result: Result<T, CallError>) -> Result<Result<T, CallError>, CallError> {
+pub(super) fn verdict<T>(result: Result<T, CallError>) -> Result<Result<T, CallError>, CallError> {
     match result {
         Err(error) if !is_final(&error) => Err(error),
         other => Ok(other),

@@ -16,12 +16,12 @@ use serde_json::Value;
 use crate::failure::Failure;
 use crate::host::{Host, LockMode, OpenFile, OpenMode};
 use crate::local::disk;
-use crate::reconcile::history::History;
 use crate::reconcile::pair::{FilterChange, Memory, Pair};
 use crate::remote::device::Device;
 use crate::state::ledger::{Ledger, Owner, WRITE};
 use crate::state::{SMALL_CACHE_BYTES, State, StateError, status};
 use crate::transfer::engine::Engine;
+use api_sync_core::Notes;
 
 const TURN: &str = "moves.lock";
 const WANTED: &str = "wanted";
@@ -58,7 +58,7 @@ pub(in crate::reconcile) async fn publish(
     engine: &Engine,
     pair: &Pair,
     state: &Arc<State>,
-    history: &History,
+    notes: &Notes,
 ) -> Result<(), StateError> {
     let owner = Owner {
         root: pair.root.clone().into(),
@@ -71,7 +71,7 @@ pub(in crate::reconcile) async fn publish(
         is_continuous: pair.memory.is_continuous,
         allows_any_name: pair.policy == NamePolicy::Any,
         viewer: viewer(&engine.client.access_token().unwrap_or_default()),
-        restricted: history.restrictions.known().map(str::to_owned).collect(),
+        restricted: notes.marks.keys().cloned().collect(),
         ..Owner::default()
     };
     let (world, state) = ((*engine.world).clone(), Arc::clone(state));

@@ -3,11 +3,12 @@
 //! A wrong suspicion costs only a joint plan. A missed one turns a move into a copy and a deletion.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_language::Message;
-use api_sync_core::{Base, Inode, Local, Remote, Trees, split};
+use api_sync_core::{
+    Arrival, Base, Cause, Departure, Inode, Local, Nominations, Notes, Remote, Trees,
+    changed_locally, split,
+};
 use futures_util::future::try_join_all;
 use node_base::plant::{self, Bug};
 
@@ -17,13 +18,10 @@ use super::{IN_FLIGHT, handover};
 use crate::failure::Failure;
 use crate::local::scan::Scan;
 use crate::local::search;
-use crate::reconcile::exclusion::{self, changed_locally};
-use crate::reconcile::outcome::Suspects;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
 use crate::remote::items;
-use crate::state::ledger::SEARCHING_SINCE;
-
+use crate::state::ledger::{Owner, SEARCHING_SINCE};
 use crate::state::{State, StateError};
 use crate::transfer::engine::Engine;
 
@@ -38,13 +36,7 @@ const UNCHANGED_LOOKUPS_MAX: usize = 64;
 pub(in crate::reconcile) struct Findings {
     /// What the new local items may come from.
     pub(super) traces: Traces,
-    pub(in crate::reconcile) suspects: Suspects,
-    /// Where missing items are that no folder has synced there. They stay on the server.
-    pub(in crate::reconcile) strays: BTreeMap<String, PathBuf>,
-    /// See [`exclusion::waiting`].
-    pub(in crate::reconcile) out_of_sight: BTreeMap<String, Message>,
-    /// The former paths of the synced folders that were dragged into this one.
-    pub(in crate::reconcile) nested: BTreeMap<String, PathBuf>,
+    pub(in crate::reconcile) nominations: Nominations,
 }
 
 impl Findings {
@@ -60,10 +52,34 @@ impl Findings {
         best.filter(|(_, it)| it.is_certain() && it.has_left && it.row.is_removed)
     }
 
-    /// Returns the paths of the new items that have gone back to another folder since the scan.
-    pub(in crate::reconcile) fn returned(&self) -> impl Iterator<Item = &String> {
-        let has_returned = |all: &[Trace]| all.iter().any(|it| it.link == Link::Returned);
-        self.traces.iter().filter(move |it| has_returned(it.1)).map(|it| it.0)
+    /// Returns the other synced folders that the traces lead to.
+    pub(in crate::reconcile) fn sources(&self) -> BTreeMap<String, Arc<Owner>> {
+        self.traces
+            .values()
+            .flatten()
+            .map(|it| (it.source.clone(), Arc::clone(&it.owner)))
+            .collect()
+    }
+
+    /// Nominates what the traces show to be more than a suspect.
+    fn add_arrivals(&mut self) {
+        for (path, trace) in
+            self.traces.iter().flat_map(|(at, all)| all.iter().map(move |it| (at, it)))
+        {
+            if trace.link == Link::Returned {
+                self.nominations.returned.insert(path.clone());
+            } else if !trace.is_own && trace.link != Link::Suspected {
+                let folders = trace.folders.iter().rev().map(|it| it.id().to_owned()).collect();
+                let (former, base) = (trace.row.path.clone(), trace.row.base.clone());
+                self.nominations.arrivals.push(Arrival {
+                    path: path.clone(),
+                    has_inode: trace.link <= Link::Inode,
+                    from: Departure { cause: Cause::Missing, path: former, base, folders },
+                    source: trace.source.clone(),
+                    place: trace.owner.root.display().to_string(),
+                });
+            }
+        }
     }
 }
 
@@ -72,7 +88,7 @@ pub(in crate::reconcile) struct Inquiry<'a> {
     pub(in crate::reconcile) engine: &'a Engine,
     pub(in crate::reconcile) pair: &'a Pair,
     pub(in crate::reconcile) state: &'a Arc<State>,
-
+    pub(in crate::reconcile) notes: &'a Notes,
     pub(in crate::reconcile) round: &'a Round,
 }
 
@@ -82,17 +98,15 @@ impl Inquiry<'_> {
         let mut open = handover::load(self.state)?;
         open.retain(|it| ledger.sibling(&it.destination).size_and_time().is_some());
         for it in open {
-            found.suspects.insert((it.destination, it.at.to_string(), it.from));
+            found.nominations.suspects.insert((it.destination, it.at.to_string(), it.from));
         }
-        let is_idle = self.round.folders.is_empty() && found.suspects.is_empty();
+        let is_idle = self.round.folders.is_empty() && found.nominations.suspects.is_empty();
         if is_idle || plant::on(Bug::CopyAcrossFolders) {
             return Ok(found);
         }
         self.new_here(&mut found).await?;
-        found.strays = self.moved_into_excluded();
-        let members = [(self.pair, &**self.state)];
-        found.out_of_sight =
-            exclusion::waiting(&self.round.trees, &members, self.pair, self.state, self.round)?;
+        found.nominations.strays = self.moved_into_excluded();
+        found.add_arrivals();
         let others = ledger.others().map_err(StateError::from)?.into_iter();
         let others = Vec::from_iter(others.filter_map(|it| Sibling::of(it).ok().flatten()));
         let own = others.first().and_then(|_| Sibling::of(ledger.clone()).ok().flatten());
@@ -115,9 +129,10 @@ impl Inquiry<'_> {
         }
         for other in &others {
             let name = other.ledger.name();
-            if found.suspects.iter().any(|it| it.0 == name) && !own.can_join(other).unwrap_or(true)
+            if found.nominations.suspects.iter().any(|it| it.0 == name)
+                && !own.can_join(other).unwrap_or(true)
             {
-                found.suspects.retain(|it| it.0 != name);
+                found.nominations.suspects.retain(|it| it.0 != name);
             }
         }
         Ok(found)
@@ -141,7 +156,7 @@ impl Inquiry<'_> {
         let search = Search { own: self.state.ledger().clone(), root, items, names_since };
         let (traces, sent) = self.engine.world.blocking(move || search.run()).await?;
         found.traces = traces;
-        found.suspects.extend(sent);
+        found.nominations.suspects.extend(sent);
         let own = found.traces.values().flatten().filter(|it| it.is_own).map(Trace::id);
         let excluded = view.find_excluded(&own.collect())?;
         let excluded = BTreeSet::from_iter(excluded.values().map(Base::id));
@@ -162,14 +177,14 @@ impl Inquiry<'_> {
                 // A save changes the inode, which the next joint plan records.
                 let clue = || format!("{} {}", trace.id(), local[path].inode().number);
                 let suspect = || (trace.source.clone(), clue(), path.clone());
-                found.suspects.extend(is_suspect.then(suspect));
+                found.nominations.suspects.extend(is_suspect.then(suspect));
             }
         }
         Ok(())
     }
 
     /// Returns the items that were moved into an excluded folder. They move when it is included.
-    fn moved_into_excluded(&self) -> BTreeMap<String, PathBuf> {
+    fn moved_into_excluded(&self) -> BTreeMap<String, String> {
         let Round { trees, selection, .. } = self.round;
         let now_at = |path: &str| {
             let inode = trees.base.get(path).filter(|_| !trees.local.contains_key(path))?.inode();
@@ -194,7 +209,7 @@ impl Inquiry<'_> {
             if let Some(root) = roots.get(&local.inode())
                 && trees.base.get(path).is_none_or(|it| it.inode() != local.inode())
             {
-                found.nested.insert(path.clone(), root.into());
+                found.nominations.nested.insert(path.clone(), root.display().to_string());
             }
         }
     }
@@ -215,10 +230,10 @@ impl Inquiry<'_> {
         for other in others.iter().filter(|it| !it.root().starts_with(&self.pair.root)) {
             for it in self.sightings(other, &missing, since).await? {
                 let place = it.disk.to_string_lossy().into_owned();
-                found.suspects.insert((other.ledger.name(), place, it.path.clone()));
+                found.nominations.suspects.insert((other.ledger.name(), place, it.path.clone()));
                 let is_kept = self.state.view()?.nodes.get(trees.base[&it.path].id())?.is_some();
                 if it.is_certain && is_kept && !trees.local.contains_key(&it.path) {
-                    found.strays.insert(it.path, it.disk);
+                    found.nominations.strays.insert(it.path, it.disk.display().to_string());
                 }
                 has_found = true;
             }
@@ -239,7 +254,7 @@ impl Inquiry<'_> {
         for other in others {
             for (id, row) in other.ledger.latest(new.keys().copied())? {
                 let path = new[&*id].clone();
-                found.suspects.insert((other.ledger.name(), id, path));
+                found.nominations.suspects.insert((other.ledger.name(), id, path));
                 former.push((other.root(), row));
             }
         }
@@ -268,7 +283,7 @@ impl Inquiry<'_> {
         for other in others {
             for it in self.sightings(other, &missing, born / 1_000_000).await? {
                 let place = it.disk.to_string_lossy().into_owned();
-                found.suspects.insert((other.ledger.name(), place, it.path));
+                found.nominations.suspects.insert((other.ledger.name(), place, it.path));
             }
         }
         Ok(())
@@ -317,7 +332,11 @@ impl Inquiry<'_> {
             for ((path, was), item) in batch.iter().zip(try_join_all(requests).await?) {
                 let share = item.as_ref().map(items::share_id);
                 for other in others.iter().filter(|it| Some(&*it.owner.share_id) == share) {
-                    found.suspects.insert((other.ledger.name(), was.id().into(), (*path).clone()));
+                    found.nominations.suspects.insert((
+                        other.ledger.name(),
+                        was.id().into(),
+                        (*path).clone(),
+                    ));
                 }
             }
         }

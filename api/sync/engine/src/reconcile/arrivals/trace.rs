@@ -8,9 +8,9 @@ use std::sync::Arc;
 use api_sync_core::{Base, Evidence, Inode, Local, evidence, split};
 
 use crate::local::disk;
-use crate::reconcile::folders::chain;
-use crate::reconcile::outcome::Suspects;
 use crate::state::ledger::{Key, Ledger, Owner, Row};
+use api_sync_core::Suspects;
+use api_sync_core::chain;
 
 /// A common name matches most frames, so a larger ledger is searched by name only if its folder
 /// is known to have restricted items.
@@ -246,7 +246,7 @@ impl Search {
 }
 
 /// Returns what to search a ledger for, strongest first. `written` is the time of its last row.
-/// Within one folder, equal content is left to `History`.
+/// Within one folder, equal content is left to the notes.
 fn keys(
     item: &NewItem,
     written: i64,

@@ -255,7 +255,7 @@ impl Run<'_> {
         let listed = history::fetch(&engine.client, &pair.device.share_id, &copy).await?;
         let history = match listed {
             Some(history) => history,
-            None => history::of_present(state, pair.root_id(), &self.history.restrictions)?,
+            None => history::of_present(state, pair.root_id(), &self.notes)?,
         };
         let scan = &directory.scan;
         let disk = |path: &str| pair.root.join(scan.on_disk(path));
@@ -281,9 +281,9 @@ impl Run<'_> {
             };
             let paths = base.keys().filter(|path| is_unconfirmed(path));
             edits.extend(paths.map(|path| Edit::Forget { path: path.clone() }));
-            edits.push(Edit::Held(BTreeSet::new()));
+            self.notes.held.clear();
             base.retain(|path, base| base.is_folder() || is_unconfirmed(path));
-            self.history.unlink(&base);
+            self.notes.unlink(&base);
         }
         let unlinked = plan.outdated.keys().chain(&plan.outdated_folders).map(|path| (path, ""));
         let matched = directory.matched.iter().map(|(path, id)| (path, id.as_str()));
@@ -294,14 +294,13 @@ impl Run<'_> {
         }
         for (path, origins) in &plan.origins {
             for (id, restricted) in origins.iter().filter_map(|ids| ids.split_first()) {
-                restricted.iter().for_each(|id| self.history.restrictions.assume(id));
+                restricted.iter().for_each(|id| self.notes.assume_restricted(id));
                 let (base, folders) = (directory.base(path, id, ""), restricted.iter().rev());
                 let (cause, folders) = (Cause::Unlinked, folders.cloned().collect());
-                self.history
-                    .add(Departure { cause, path: path.clone(), base, folders }, Vec::new());
+                self.notes.add_departure(Departure { cause, path: path.clone(), base, folders });
             }
         }
-        edits.extend(self.history.take_edits());
+        edits.extend(Edit::notes(&mut self.notes));
         // The next pass compares every folder, and records the mount points among them.
         edits.extend([Edit::Settings(String::new()), Edit::CopyCheck(check)]);
         self.state.write(&edits)

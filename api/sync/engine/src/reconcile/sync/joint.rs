@@ -1,35 +1,42 @@
 //! Plans and makes the moves between synced folders, with all their states in one hand.
 //!
-//! Each pass pulls and scans every folder, joins their trees, and executes one batch of
-//! [`api_sync_core::crossings`]. It transfers and deletes nothing.
+//! Each pass pulls and scans every folder, and has their joint snapshot decided. It transfers and
+//! deletes nothing.
 
+mod members;
 mod steps;
-mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use api_sync_core::{Base, Cause, Departure, Local, leave_out_names};
+use api_sync_core::{Attempts, Hold, Reason, Review, Suspects, chain};
 use node_base::Duration;
 
-use self::steps::Decisions;
-use self::tree::{JointTree, Member};
+use self::members::Member;
 use super::{MOVE_PASSES_MAX, Run, capabilities};
 use crate::failure::{self, Exit, Failure};
 use crate::reconcile::arrivals::handover::{self, Handover};
 use crate::reconcile::arrivals::returns;
 use crate::reconcile::arrivals::siblings::{self, Loan, Sibling};
-use crate::reconcile::folders::chain;
-use crate::reconcile::history::History;
-use crate::reconcile::outcome::Review;
+use crate::reconcile::pair::LastReview;
+use crate::reconcile::round;
 use crate::reconcile::running::RunningTransfers;
-use crate::reconcile::{left_behind, round};
+use crate::remote::restrictions::Restrictions;
 use crate::state::write_access::Recheck;
 use crate::state::{Edit, StateError};
 
 /// An item that waits is tried again after half as long as it has waited, within these limits.
 const RETRY_MIN: Duration = Duration::from_secs(4);
 const RETRY_MAX: Duration = Duration::from_secs(600);
+
+/// What the passes of a joint plan share.
+#[derive(Default)]
+struct JointPlan {
+    /// Those of the first member, as of the latest pass.
+    suspects: Suspects,
+    attempts: Attempts,
+    problems: Vec<Failure>,
+}
 
 /// How a joint pass ended.
 enum Next {
@@ -46,13 +53,13 @@ impl Run<'_> {
     /// Makes the possible moves, and remembers what has to wait.
     pub(super) async fn plan_jointly(&mut self) -> Result<(), Failure> {
         let (world, ledger) = (&self.engine.world, self.state.ledger());
-        self.state.write(&[self.feed.take_edits(), self.history.take_edits()].concat())?;
+        self.state.write(&[self.feed.take_edits(), Edit::notes(&mut self.notes)].concat())?;
         // The loans end before the turn does.
-        let (mut turn, mut decisions, mut review) = (None, Decisions::default(), None);
+        let (mut turn, mut plan, mut review) = (None, JointPlan::default(), None);
         let (mut loans, mut asked) = (Vec::<Loan>::new(), BTreeSet::from([ledger.name()]));
         'passes: for _ in 0..2 * MOVE_PASSES_MAX {
             let mut names = BTreeSet::new();
-            match Box::pin(self.joint_pass(&loans, &asked, &mut decisions)).await? {
+            match Box::pin(self.joint_pass(&loans, &asked, &mut plan)).await? {
                 Next::Pass => {}
                 Next::Borrow(more) => names = more,
                 Next::Postpone => break,
@@ -80,14 +87,20 @@ impl Run<'_> {
                 }
             }
         }
-        let mut review = review.unwrap_or_else(|| Review::postponed(decisions.suspects));
+        let problems = if review.is_some() { plan.problems } else { Vec::new() };
+        let mut review = review.unwrap_or_else(|| Review::postponed(plan.suspects));
+        let failed = problems.iter().filter_map(|it| it.path.as_deref().map(str::to_owned));
+        review.holds.extend(failed.map(|path| Hold { path, reason: Reason::Failed }));
+        review.may_succeed |= !handover::load(self.state)?.is_empty();
         let (now, mut last) = (world.now(), self.pair.memory.review());
-        review.since = if last.suspects == review.suspects { last.since } else { now };
-        let longest = if review.open.is_empty() { RETRY_MAX } else { RETRY_MIN };
-        let pause = (now.since(review.since) / 2).clamp(RETRY_MIN, longest);
-        review.retry = review.retry.map(|_| now.after(pause));
-        *last = Arc::new(review);
-        self.history = History::load(self.state, world.wall().millis())?;
+        let since = if last.review.suspects == review.suspects { last.since } else { now };
+        let is_open = review.holds.iter().any(|it| matches!(it.reason, Reason::Open(_)));
+        let pause =
+            (now.since(since) / 2).clamp(RETRY_MIN, if is_open { RETRY_MIN } else { RETRY_MAX });
+        let retry = review.may_succeed.then(|| now.after(pause));
+        *last = LastReview { review: Arc::new(review), problems, since, retry };
+        self.notes = self.state.notes(world.wall().millis())?;
+        self.restrictions = Restrictions::load(self.state)?;
         Ok(())
     }
 
@@ -96,7 +109,7 @@ impl Run<'_> {
         &mut self,
         loans: &[Loan],
         asked: &BTreeSet<String>,
-        decisions: &mut Decisions,
+        plan: &mut JointPlan,
     ) -> Result<Next, Failure> {
         let (engine, silent) = (self.engine, self.engine.without_listener());
         let now = engine.world.wall().millis();
@@ -108,9 +121,8 @@ impl Run<'_> {
         let others = others.map(|(it, transfers)| (&silent, &it.pair, &it.state, transfers));
         let (mut runs, mut members) = (Vec::new(), Vec::new());
         for (engine, pair, state, transfers) in Vec::from_iter([own].into_iter().chain(others)) {
-            let (capabilities, history) =
-                (capabilities(pair, state, false)?.0, History::load(state, now)?);
-            let run = Run::new(engine, pair, state, transfers, capabilities, history)?;
+            let capabilities = capabilities(pair, state, false)?.0;
+            let run = Run::new(engine, pair, state, transfers, capabilities)?;
             let mut run = Run { is_joint: true, ..run };
             match Box::pin(run.catch_up()).await {
                 Ok(false) => runs.push(run),
@@ -126,21 +138,20 @@ impl Run<'_> {
                 Err(failure) => return give_up(failure, members.len(), name),
             }
         }
-        decisions.suspects.clone_from(&members[0].found.suspects);
-        let involved = members.iter().flat_map(|it| &it.found.suspects).map(|it| &it.0);
+        plan.suspects.clone_from(&members[0].found.nominations.suspects);
+        let involved = members.iter().flat_map(|it| &it.found.nominations.suspects).map(|it| &it.0);
         let more = BTreeSet::from_iter(involved.filter(|it| !asked.contains(*it)).cloned());
         if !more.is_empty() {
             return Ok(Next::Borrow(more));
         }
-        if let Some(name) = tree::overlapping(&members) {
+        if let Some(name) = members::overlapping(&members) {
             return Ok(Next::Return(name));
         }
-        if !tree::is_consistent(&members)? || restore_returned(&mut members, decisions).await? {
+        if !members::is_consistent(&members)? || restore_returned(&mut members, plan).await? {
             return Ok(Next::Pass);
         }
-        let mut tree = JointTree::of(members).await?;
-        Box::pin(tree.trace_content(&mut decisions.compared)).await?;
-        let review = Box::pin(tree.advance(&mut self.questions, decisions)).await?;
+        let review =
+            Box::pin(steps::advance(members, (&mut self.questions, &self.readers), plan)).await?;
         Ok(review.map_or(Next::Pass, Next::End))
     }
 }
@@ -164,25 +175,21 @@ impl<'a> Run<'a> {
             round::first(engine, pair, state, window, capabilities, usize::MAX, false).await?;
         pair.memory.replace_index(Some(comparison.index));
         state.check_anchor()?;
-        let options = self.options(false)?;
-        leave_out_names(&mut round.trees, &options);
-        round.trees.set_aside = self.history.set_aside();
-        round.trees.fresh = self.history.fresh(&round.trees);
-        let found = self.inquire(&round).await?;
-        Ok(Member { run: self, round, found, options })
+        let seen = self.observe(&mut round, false)?;
+        let found = self.inquire(&mut round).await?;
+        Ok(Member { run: self, round, found, seen })
     }
 }
 
 /// Restores what has come back after its deletion was synced. Returns whether there was any.
 async fn restore_returned(
     members: &mut [Member<'_>],
-    decisions: &mut Decisions,
+    plan: &mut JointPlan,
 ) -> Result<bool, Failure> {
     let mut by_source = BTreeMap::<_, Vec<_>>::new();
     for Member { found, round, .. } in &*members {
         for (path, trace) in found.deleted() {
-            if !round.trees.base.contains_key(path) && decisions.restored.insert(trace.id().into())
-            {
+            if !round.trees.base.contains_key(path) && plan.attempts.try_restore(trace.id()) {
                 by_source.entry(trace.source.clone()).or_default().push(trace.clone());
             }
         }
@@ -231,10 +238,12 @@ fn complete_handovers(runs: &mut [Run<'_>], now: i64) -> Result<(), StateError> 
             if from == to {
                 added.append(&mut removed);
             } else if !added.is_empty() {
-                left_behind::pass_on(runs[from].state, runs[to].state)?;
+                for (id, item) in BTreeMap::clone(&runs[from].notes.moved) {
+                    runs[to].notes.moved.insert(id, item);
+                }
             }
             for (at, edits) in [(to, added), (from, removed)] {
-                runs[at].state.write(&[edits, runs[at].history.take_edits()].concat())?;
+                runs[at].state.write(&[edits, Edit::notes(&mut runs[at].notes)].concat())?;
             }
             let is_open = |it: &Handover| {
                 it.destination != name || !moved.contains_key(&it.id) && it.is_pending(now)
@@ -254,34 +263,15 @@ fn pass_restrictions(
     path: &str,
 ) -> Result<(), StateError> {
     let (old, new) = (runs[from].state.view()?, runs[to].state.view()?);
-    if new.nodes.get(&handover.id)?.is_some() {
-        runs[from].history.restrictions.forget_hidden(&handover.id);
-    } else if let Some(base) = old.base(path)? {
-        runs[to].history.add_orphan(base);
-    }
-    if runs[from].history.restrictions.is_empty() {
-        return Ok(());
-    }
-    let mut base = BTreeMap::from_iter(old.base_subtree(path)?);
-    let paths = Vec::from_iter(base.keys().cloned());
+    let mut base = BTreeMap::new();
     for at in chain(path) {
         base.extend(old.base(at)?.map(|it| (at.to_owned(), it)));
     }
-    runs[from].history.hand_over(&base);
-    for at in paths {
-        let mut departure = Departure::new(&base, &at, Cause::Superseded);
-        let restricted = departure.ids().filter(|id| runs[from].history.restrictions.contains(id));
-        let restricted = Vec::from_iter(restricted.map(str::to_owned));
-        if restricted.is_empty() || new.nodes.get(departure.base.id())?.is_some() {
-            continue;
-        }
-        if let (true, Base::File(file)) = (at == path, &mut departure.base) {
-            file.stamp.inode = handover.inode;
-        } else if at == path {
-            departure = departure.held_by(&Local::Folder(handover.inode));
-        }
-        restricted.iter().for_each(|id| runs[to].history.restrictions.assume(id));
-        runs[to].history.add(departure, Vec::new());
+    if !runs[from].notes.marks.is_empty() {
+        base.extend(old.base_subtree(path)?);
     }
+    let has_arrived = |id: &str| matches!(new.nodes.get(id), Ok(Some(_)));
+    let passed = runs[from].notes.hand_over(&base, (path, handover.inode), has_arrived);
+    runs[to].notes.receive(&passed);
     Ok(())
 }

@@ -1,7 +1,5 @@
 //! The start of each pass, which follows the change feed, and the report of the cursor.
 
-use std::collections::BTreeMap;
-
 use api_client::Client;
 use api_language::message;
 use futures_util::future::{OptionFuture, join3};
@@ -41,7 +39,7 @@ impl Run<'_> {
         let running = self.transfers.intent_keys();
         Box::pin(recover::settle(engine, pair, state, |key| running.contains(&key))).await?;
         if !self.is_joint {
-            siblings::publish(engine, pair, state, &self.history).await?;
+            siblings::publish(engine, pair, state, &self.notes).await?;
         }
         Box::pin(returns::reinstate(engine, pair, state)).await?;
         Ok(!self.is_joint && Box::pin(relocation::restore(engine, pair, state)).await?)
@@ -76,10 +74,11 @@ impl Run<'_> {
             self.transfers.cancel(|_| true).await?;
             return Box::pin(self.pull()).await;
         }
-        let restrictions = &mut self.history.restrictions;
-        let mut edits = restrictions.refresh(client, &mut pull, is_restored, now).await?;
+        let notes = &mut self.notes;
+        let moved = self.restrictions.refresh((client, &mut pull), notes, is_restored, now).await?;
+        let mut edits = Vec::from_iter(moved);
         if is_restored {
-            for id in restrictions.lost() {
+            for id in notes.marks.keys().filter(|id| notes.is_lost(id)) {
                 let Some(path) = pull.tree.path(id)?.filter(|it| !it.is_empty()) else { continue };
                 let warning = message!(
                     "the restore undid a change to the restrictions of {path}. Set them again in \
@@ -92,20 +91,11 @@ impl Run<'_> {
                 )));
             }
             self.restored_over.extend(self.state.base()?);
-            if restrictions.is_unlisted() {
-                let mut moved = BTreeMap::new();
-                for (path, base) in self.restored_over.iter().filter(|it| !it.1.id().is_empty()) {
-                    if pull.tree.path(base.id())?.is_some_and(|now| now != *path) {
-                        moved.insert(base.id().to_owned(), base.is_folder());
-                    }
-                }
-                restrictions.look_up(client, moved).await?;
-            }
-            self.history.unlink(&self.restored_over);
-            edits.extend(self.history.take_edits());
+            notes.unlink(&self.restored_over);
             edits.push(Edit::ForgetBase);
             self.outcome.merged = true;
         }
+        edits.extend(Edit::notes(notes));
         Ok(pull.commit(edits)?)
     }
 }

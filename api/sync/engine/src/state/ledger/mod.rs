@@ -164,7 +164,7 @@ impl Ledger {
 
 /// A state's own ledger.
 pub(super) struct LedgerWriter {
-    ledger: Ledger,
+    pub(super) ledger: Ledger,
     tail: Mutex<Tail>,
 }
 

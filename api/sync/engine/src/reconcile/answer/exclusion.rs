@@ -1,94 +1,59 @@
-//! Holds the items that a colleague has moved across the edge of an excluded folder while they
+//! Finds the items that a colleague has moved across the edge of an excluded folder while they
 //! have unsent changes. Planned as a deletion and a new item, those changes would become a twin.
-//! Also holds a name that was used again after its file was moved into such a folder, or to a path
+//! Also finds a name that was used again after its file was moved into such a folder, or to a path
 //! that the share refuses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use api_language::{Message, message};
-use api_sync_core::{Base, Local, NameProblem, Remote, Stamp, Trees, join, split};
+use api_sync_core::{
+    Base, Hold, Local, Reason, Trees, Unsynced, changed_locally, is_edited, join, split,
+};
 use node_base::save_names::{is_backup_of, is_derived_from};
 
-use crate::failure::skip_message;
+use super::Source;
 use crate::local::disk::Kind;
 use crate::local::scan::{self, Scan};
 use crate::local::search::MissingItems;
-use crate::reconcile::folders::chain;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::round::Round;
-use crate::state::{State, StateError};
+use crate::state::StateError;
 
-pub(super) fn moved_to_unsynced(folder: &Path) -> Message {
-    message!(
-        "it was moved to {folder}, which is not synced here. Sync that folder to send your changes",
-        folder = folder.display()
-    )
+type Found = Result<BTreeMap<String, Unsynced>, StateError>;
+
+fn shown(disk: &Path) -> String {
+    disk.display().to_string()
 }
 
-fn unsent_changes(disk: &Path) -> Message {
-    let path = disk.display();
-    message!("it has unsent changes at {path}. Sync that folder, or remove them", path)
-}
-
-/// A base stamp is one nanosecond late when only its content has to be compared again.
-pub(super) fn is_edited(was: Stamp, now: Stamp) -> bool {
-    (was.size, was.inode) != (now.size, now.inode) || was.modified.abs_diff(now.modified) > 1
-}
-
-/// Returns the paths at or below which the disk differs from the base.
-pub(super) fn changed_locally(trees: &Trees) -> BTreeSet<&str> {
-    let is_changed = |(path, now): &(&String, &Local)| match (trees.base.get(*path), now) {
-        (Some(Base::File(was)), Local::File(now)) => is_edited(was.stamp, now.stamp),
-        (was, _) => was.is_none_or(|it| it.inode() != now.inode()),
-    };
-    let missing = trees.base.keys().filter(|path| !trees.local.contains_key(*path));
-    let paths = trees.local.iter().filter(is_changed).map(|it| it.0).chain(missing);
-    paths.flat_map(|path| chain(path)).collect()
-}
-
-/// Returns the paths of `trees` that wait for an unsynced place in `pair`, with the reasons.
-/// `members` are the synced folders that `trees` covers.
-pub(super) fn waiting(
-    trees: &Trees,
-    members: &[(&Pair, &State)],
-    pair: &Pair,
-    state: &State,
-    round: &Round,
-) -> Result<BTreeMap<String, Message>, StateError> {
-    let (mut found, mut changed, view) =
-        (moved_out(trees, members, pair, state)?, None, state.view()?);
+/// Returns the paths of `trees` that wait for an unsynced place in one of the `folders`.
+pub(super) fn holds(trees: &Trees, folders: &[Source<'_>]) -> Result<Vec<Hold>, StateError> {
+    let (mut found, mut changed) = (BTreeMap::new(), None);
     let has_left =
         |it: &(&String, &Base)| trees.remote.get(it.0).is_none_or(|now| now.id() != it.1.id());
-    for (path, base) in trees.base.iter().filter(has_left) {
-        let (changed, inodes) = changed.get_or_insert_with(|| {
-            (changed_locally(trees), BTreeSet::from_iter(trees.local.values().map(Local::inode)))
-        });
-        if changed.contains(path.as_str())
-            && (trees.local.contains_key(path) || inodes.contains(&base.inode()))
-            && let Some(now) = view.nodes.path(pair.root_id(), base.id())?
-            && !round.selection.takes_folder(split(&now).0)
-        {
-            found.insert(path.clone(), moved_to_unsynced(&pair.root.join(split(&now).0)));
+    for folder @ Source { pair, state, round } in folders {
+        found.append(&mut moved_out(trees, folders, folder)?);
+        for (path, base) in trees.base.iter().filter(has_left) {
+            let (changed, inodes) = changed.get_or_insert_with(|| {
+                let inodes = BTreeSet::from_iter(trees.local.values().map(Local::inode));
+                (changed_locally(trees), inodes)
+            });
+            if changed.contains(path.as_str())
+                && (trees.local.contains_key(path) || inodes.contains(&base.inode()))
+                && let Some(now) = state.view.nodes.path(pair.root_id(), base.id())?
+                && !round.selection.takes_folder(split(&now).0)
+            {
+                found.insert(path.clone(), Unsynced::Folder(shown(&pair.root.join(split(&now).0))));
+            }
         }
+        found.append(&mut moved_in_and_replaced(trees, folder)?);
     }
-    found.append(&mut moved_in_and_replaced(trees, pair, state, round)?);
-    Ok(found)
+    Ok(found.into_iter().map(|(path, it)| Hold { path, reason: Reason::Unsynced(it) }).collect())
 }
 
 /// Returns the files that the user has moved into an excluded folder or to a refused path, and
 /// whose paths other items have taken. Of the excluded folders, only those that were once synced
 /// count, since editors keep backups in others.
-fn moved_in_and_replaced(
-    trees: &Trees,
-    pair: &Pair,
-    state: &State,
-    round: &Round,
-) -> Result<BTreeMap<String, Message>, StateError> {
-    let (view, mut found) = (state.view()?, BTreeMap::new());
-    // The scan has the refused paths, but not the ignored ones.
-    let refused = round.trees.left_here.iter().filter(|it| round.scan.tree.contains_key(it.1));
-    let refused = BTreeMap::from_iter(refused);
+fn moved_in_and_replaced(trees: &Trees, Source { pair, state, round }: &Source<'_>) -> Found {
+    let (view, refused, mut found) = (&state.view, &round.refused, BTreeMap::new());
     if refused.is_empty() && !view.has_excluded()? {
         return Ok(found);
     }
@@ -101,12 +66,12 @@ fn moved_in_and_replaced(
             Some(join(folder, &path[end + 1..]))
         })
     };
-    let there = BTreeSet::from_iter(trees.remote.values().map(Remote::id));
+    let there = trees.remote_paths();
     let (mut scan, mut replaced) = (Scan::default(), BTreeMap::new());
     for (path, was) in trees.base.iter().filter(|it| !it.1.is_folder()) {
         if was.inode().born != 0
             && !here.contains_key(&was.inode())
-            && there.contains(was.id())
+            && there.contains_key(was.id())
             && let Some(now) =
                 trees.local.get(path).or_else(|| trees.local.get(&current_path(path)?))
         {
@@ -120,8 +85,7 @@ fn moved_in_and_replaced(
     };
     for (path, was) in &replaced {
         if let Some(to) = refused.get(&was.inode()).filter(|to| is_moved(path, split(to).1)) {
-            let renamed = NameProblem::Renamed(pair.root.join(to).display().to_string());
-            found.insert(path.clone(), skip_message(&renamed, path, pair.policy));
+            found.insert(path.clone(), Unsynced::Name(shown(&pair.root.join(to))));
         }
     }
     let missing = MissingItems::of(&scan, &replaced);
@@ -129,7 +93,8 @@ fn moved_in_and_replaced(
         for it in missing.find(&pair.host, pair.root.join(top), Path::new(""), born / 1_000_000) {
             let name = it.disk.file_name().unwrap_or_default().to_string_lossy();
             if is_moved(&it.path, &name) {
-                found.insert(it.path, moved_to_unsynced(it.disk.parent().unwrap_or(&it.disk)));
+                found
+                    .insert(it.path, Unsynced::Folder(shown(it.disk.parent().unwrap_or(&it.disk))));
             }
         }
     }
@@ -140,15 +105,14 @@ fn moved_in_and_replaced(
 /// A move to another unsynced place is a change of the folder that the item has left.
 fn moved_out(
     trees: &Trees,
-    members: &[(&Pair, &State)],
-    pair: &Pair,
-    state: &State,
-) -> Result<BTreeMap<String, Message>, StateError> {
-    let (view, mut found) = (state.view()?, BTreeMap::new());
+    members: &[Source<'_>],
+    Source { pair, state, .. }: &Source<'_>,
+) -> Found {
+    let (view, mut found) = (&state.view, BTreeMap::new());
     if !view.has_excluded()? {
         return Ok(found);
     }
-    let mut new = BTreeMap::from_iter(trees.remote.iter().map(|(path, it)| (it.id(), path)));
+    let mut new = trees.remote_paths();
     for base in trees.base.values() {
         new.remove(base.id());
     }
@@ -165,7 +129,7 @@ fn moved_out(
             && let Some((now, _)) = disk.parent().and_then(|it| pair.host.inode_and_mtime(it))
             && now != folder.inode()
         {
-            found.insert(new[folder.id()].clone(), unsent_changes(disk));
+            found.insert(new[folder.id()].to_owned(), Unsynced::Changes(shown(disk)));
         }
     }
     for (path, base) in excluded {
@@ -187,7 +151,7 @@ fn moved_out(
             (_, _) => false,
         };
         if is_changed {
-            found.insert(new[base.id()].clone(), unsent_changes(&disk));
+            found.insert(new[base.id()].to_owned(), Unsynced::Changes(shown(&disk)));
         }
     }
     Ok(found)
@@ -196,7 +160,7 @@ fn moved_out(
 /// Returns where those of the excluded items are that the user has moved to another excluded place.
 fn moved_unseen(
     trees: &Trees,
-    members: &[(&Pair, &State)],
+    members: &[Source<'_>],
     pair: &Pair,
     mut items: BTreeMap<String, Base>,
 ) -> Result<BTreeMap<String, PathBuf>, StateError> {
@@ -208,7 +172,7 @@ fn moved_unseen(
     }
     let visible = BTreeSet::from_iter(trees.local.values().map(Local::inode));
     let (missing, mut unseen) = (MissingItems::of(&Scan::default(), &items), BTreeMap::new());
-    for (member, state) in members {
+    for Source { pair: member, state, .. } in members {
         let mut found = missing.find(&pair.host, member.root.clone(), Path::new(""), 0);
         // The trees lack the folders that have not changed.
         let synced = state.ledger().synced_inodes(found.iter().map(|it| it.inode))?;

@@ -1,51 +1,45 @@
-//! Reads what the planner compares to find the new files with a vanished file's content.
+//! Reads vanished and new files, to find those with most of the same content.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use api_client::CallError;
-use api_sync_core::{Base, Departure, Options, Pieces, Trees, possible_successors};
+use api_sync_core::{BaseFile, Pieces};
 
+use super::Answers;
 use crate::failure::item_status;
 use crate::transfer::chunking;
 use crate::transfer::engine::Engine;
 
 /// A larger file is compared by its chunks, which needs no download.
 const READ_BYTES_MAX: usize = 32 << 20;
-/// The most vanished files, and the most new files, that one slice compares.
-const VANISHED_MAX: usize = 100;
+/// The most new files that one decision compares.
 const NEW_MAX: usize = 1_000;
 /// The most bytes of new files whose pieces are in memory.
 const NEW_BYTES_MAX: u64 = 128 << 20;
 
-/// Returns a record for each new file that has most of the content of one of `vanished`.
-/// `disk` converts a path of the trees.
-pub(super) async fn find(
-    engine: &Engine,
-    (trees, options, disk): (&Trees, &Options, impl Fn(&str) -> PathBuf),
-    vanished: &[Departure],
-    is_restricted: impl Fn(&str) -> bool,
-) -> Result<Vec<Departure>, CallError> {
-    let candidates = possible_successors(trees, options, vanished, is_restricted);
-    let candidates = Vec::from_iter(candidates.take(VANISHED_MAX));
-    let (mut read, mut room, mut found) = (BTreeMap::new(), NEW_BYTES_MAX, Vec::new());
-    for (departure, paths) in candidates {
-        let Base::File(was) = &departure.base else { continue };
+/// See [`api_sync_core::Facts::resembling`].
+pub(super) async fn find<'p>(
+    answers: &Answers<'_>,
+    candidates: &[(&BaseFile, Vec<&'p str>)],
+) -> Result<Vec<Vec<&'p str>>, CallError> {
+    let (mut read, mut room) = (BTreeMap::new(), NEW_BYTES_MAX);
+    let mut found = vec![Vec::new(); candidates.len()];
+    for ((was, paths), found) in candidates.iter().zip(&mut found) {
         let by_chunks = was.stamp.size > READ_BYTES_MAX as u64 / 2;
-        let old = match Box::pin(read_remote(engine, &was.id, by_chunks)).await {
+        let old = match Box::pin(read_remote(answers.engine, &was.id, by_chunks)).await {
             Err(error) if matches!(item_status(&error), Some(403 | 404 | 410 | 500)) => continue,
             old => old?,
         };
-        for path in paths {
+        for &path in paths {
             let key = (path, by_chunks);
             if !read.contains_key(&key) && read.len() < NEW_MAX && room > 0 {
-                let (pieces, bytes) = read_local(engine, disk(path), by_chunks).await;
+                let (pieces, bytes) =
+                    read_local(answers.engine, answers.disk(path), by_chunks).await;
                 room = room.saturating_sub(bytes);
                 read.insert(key, pieces);
             }
-            if read.get(&key).is_some_and(|new| old.resembles(new)) {
-                found.push(departure.clone().held_by(&trees.local[path]));
-            }
+            found.extend(read.get(&key).is_some_and(|new| old.resembles(new)).then_some(path));
         }
     }
     Ok(found)
