@@ -24,7 +24,7 @@ pub struct Attempts {
     restores: BTreeSet<String>,
     /// The ids that were found in the server's trash.
     pub(crate) trashed: BTreeSet<String>,
-    /// The vanished ids that a joint plan has compared with the new files.
+    /// The ids whose old content was compared with the new files.
     pub(crate) compared: BTreeSet<String>,
     /// The open documents that moves have run into.
     pub(crate) open_moves: BTreeSet<String>,

@@ -87,7 +87,7 @@ async fn restrictions_come_with_the_feed() {
     let share = Share::new().await;
     let ann = Person::new(&share);
     ["early", "late", "open"].iter().for_each(|path| share.write(path, b"x"));
-    let marked = || Vec::from_iter(ann.state().marks().expect("read").0.items.into_keys());
+    let marked = || Vec::from_iter(ann.state().notes(0).expect("read").marks.keys().cloned());
     share.restrict("early");
     ann.sync().await;
     assert_eq!(marked(), [share.find("early")]);

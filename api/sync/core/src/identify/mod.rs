@@ -7,23 +7,22 @@ pub(crate) mod matching;
 pub(crate) mod rename_log;
 pub(crate) mod renumbering;
 pub(crate) mod similarity;
+mod successors;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::departures::{Cause, Departure, Stage, departures};
 use self::matching::{Matching, is_draft_of, possible_copies};
-use self::similarity::possible_successors;
 use crate::decide::Decider;
 use crate::decision::{Correction, Restoration};
 use crate::facts::Facts;
 use crate::hold::questions::place_key;
 use crate::notes::{DepartureRecord, SAVE_MS};
+use crate::plan::arranging::Moves;
 use crate::tree::{Base, BaseFile, Inode, Local, Stamp, Trees, is_within, split};
 
 /// How many new files in one folder are considered as drafts of a deleted one.
 const DRAFTS_MAX: usize = 64;
-/// How many vanished files one decision compares with the new ones.
-const VANISHED_MAX: usize = 100;
 /// For how many missing files the time of their folder is kept.
 const LEFT_AT_MAX: usize = 10_000;
 
@@ -121,15 +120,17 @@ impl<F: Facts> Decider<'_, F> {
         if self.pass.is_first_slice {
             self.notes.iter_mut().for_each(crate::Notes::begin_pass);
         }
-        let (mut vanished, mut recent) = (Vec::new(), None);
+        let (mut vanished, mut carried, mut recent) = (Vec::new(), Vec::new(), None);
         for departure in departures(matching) {
             let own = self.mounting.unmount(&departure);
             let folder = self.mounting.locate_synced(&departure.path).map(|it| it.0);
             let folder = folder.filter(|at| self.notes[*at].see(&own));
             let is_missing = departure.cause == Cause::Missing;
-            let is_restricted = is_missing && own.ids().any(|id| self.is_restricted(id));
+            let is_restricted = own.ids().any(|id| self.is_restricted(id));
+            carried.extend((is_restricted && self.is_joint()).then(|| departure.clone()));
             // A folder's own pass has not seen the new files of the others.
             let is_due = is_restricted
+                && is_missing
                 && match self.is_joint() {
                     true => self.attempts.compared.insert(own.base.id().to_owned()),
                     false => folder.is_some(),
@@ -148,7 +149,8 @@ impl<F: Facts> Decider<'_, F> {
             let stage = if own.cause == Cause::Unlinked { Stage::Lingering } else { Stage::New };
             self.notes[folder].record(own, stage, drafts, chunks.unwrap_or_default());
         }
-        self.trace_successors(matching, &vanished).await?;
+        self.share_carried(matching.trees, &carried);
+        Box::pin(self.trace_successors(matching, vanished)).await?;
         for folder in 0..self.notes.len() {
             self.find_unsent(folder, matching.trees).await;
         }
@@ -163,36 +165,6 @@ impl<F: Facts> Decider<'_, F> {
             found.entry(folder.to_owned()).or_default().push((name.to_owned(), inode));
         }
         found
-    }
-
-    /// Gives a new file the restrictions of one that vanished, if it has most of its content.
-    async fn trace_successors(
-        &mut self,
-        matching: &Matching<'_>,
-        vanished: &[Departure],
-    ) -> Result<(), F::Error> {
-        if vanished.is_empty() {
-            return Ok(());
-        }
-        let possible = possible_successors(matching, vanished, |id| self.is_restricted(id));
-        let (departures, candidates): (Vec<_>, Vec<_>) = possible.take(VANISHED_MAX).unzip();
-        let found = self.facts.resembling(&candidates).await?;
-        for (departure, paths) in departures.into_iter().zip(found) {
-            let departure = self.mounting.unmount(departure);
-            let restricted = Vec::from_iter(departure.ids().filter(|id| self.is_restricted(id)));
-            // A move of the new file's folder may still take it to any synced folder.
-            for notes in self.notes.iter_mut().filter(|_| !paths.is_empty()) {
-                for id in &restricted {
-                    if !notes.is_restricted(id) {
-                        notes.assume_restricted(id);
-                    }
-                }
-                for path in &paths {
-                    notes.add_departure(departure.clone().held_by(&matching.trees.local[*path]));
-                }
-            }
-        }
-        Ok(())
     }
 
     /// Looks at the new entries that have the path of a departure. One whose item the server has
@@ -225,23 +197,39 @@ impl<F: Facts> Decider<'_, F> {
         }
     }
 
-    /// Keeps the evidence for the files that were moved and saved, and whose move is not made now.
-    /// Other steps would destroy it. The `unseen` items may be outside the trees, so a file in
-    /// their place proves no save.
+    /// Ties the base entries of saved files to their new inodes, where a move could destroy the
+    /// evidence: the file has moved, or its backup would take its place. The `unseen` items may be
+    /// outside the trees, so a file in their place proves no save.
     pub(crate) fn bind(
         &mut self,
         matching: &Matching<'_>,
-        frozen: &BTreeSet<String>,
+        moves: &Moves,
         unseen: &BTreeSet<String>,
     ) {
-        let trees = matching.trees;
+        let (trees, frozen, mut inodes) = (matching.trees, moves.frozen(), None);
         for (local, path) in matching.pairs() {
-            if let (Base::File(was), Local::File(now)) = (&trees.base[path], &trees.local[local])
-                && local != path
-                && now.stamp.inode != was.stamp.inode
-                && (self.is_joint() || is_within(frozen, path))
-                && !is_within(unseen, path)
-                && !is_within(unseen, local)
+            let (Base::File(was), Local::File(now)) = (&trees.base[path], &trees.local[local])
+            else {
+                continue;
+            };
+            let is_waiting = self.is_joint() || is_within(frozen, path);
+            if now.stamp.inode == was.stamp.inode
+                || !is_waiting && moves.is_empty()
+                || is_within(unseen, path)
+                || is_within(unseen, local)
+            {
+                continue;
+            }
+            let (here, former) = inodes.get_or_insert_with(|| {
+                let records = self.notes.iter().flat_map(|it| it.departures.values());
+                let former = records.map(|it| (it.departure.base.inode(), it.departure.base.id()));
+                let here = BTreeSet::from_iter(trees.local.values().map(Local::inode));
+                (here, BTreeMap::from_iter(former))
+            });
+            // An inode that comes from another item must stay new, so that its upload is traced.
+            let is_own = former.get(&now.stamp.inode).is_none_or(|id| *id == was.id);
+            if (local != path && is_waiting
+                || is_own && (local != path || here.contains(&was.stamp.inode)))
                 && let Some((folder, path)) = self.mounting.locate_synced(path)
             {
                 // The later time keeps it from passing for unchanged.

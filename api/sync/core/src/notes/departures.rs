@@ -111,19 +111,20 @@ impl Notes {
     }
 
     /// Records that another synced folder takes the item at `top`, which now has `inode`. `base`
-    /// has its subtree and the folders above it. A backup of it may stay behind here. What the
-    /// server lacks there may be uploaded as a new item, so the returned records go there.
+    /// has its subtree, unless that was excluded, and the folders above it. A backup of it may stay
+    /// behind here. What the server lacks there may be uploaded as a new item, so the returned
+    /// records go there.
     pub fn hand_over(
         &mut self,
         base: &BTreeMap<String, Base>,
-        (top, inode): (&str, Inode),
+        (top, id, inode): (&str, &str, Inode),
         has_arrived: impl Fn(&str) -> bool,
     ) -> Self {
-        let (item, mut passed) = (&base[top], Self::new(self.now_ms));
-        if !has_arrived(item.id()) {
+        let mut passed = Self::new(self.now_ms);
+        if has_arrived(id) {
+            self.marks.retain(|other, mark| other != id || *mark != Mark::Hidden);
+        } else if let Some(item) = base.get(top) {
             passed.add_orphan(item.clone());
-        } else if self.marks.get(item.id()) == Some(&Mark::Hidden) {
-            self.marks.retain(|id, _| id != item.id());
         }
         self.unlink_at(base, Stage::Past);
         for (path, _) in below(base, top) {

@@ -44,6 +44,13 @@ impl Moves {
         }
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        match self {
+            Self::Within(moves) => moves.steps.is_empty(),
+            Self::Between(moves) => moves.steps.is_empty(),
+        }
+    }
+
     pub(crate) fn frozen(&self) -> &BTreeSet<String> {
         match self {
             Self::Within(Arrangement { frozen, .. }) | Self::Between(Crossings { frozen, .. }) => {
@@ -71,7 +78,7 @@ impl<F: Facts> Decider<'_, F> {
                 break moves;
             }
         };
-        self.bind(matching, moves.frozen(), &unseen);
+        self.bind(matching, &moves, &unseen);
         Ok(Arranged::Act(match moves {
             _ if holds.needs_rescan => Action::Rescan,
             Moves::Within(moves) if moves.steps.is_empty() => {
@@ -95,6 +102,7 @@ impl<F: Facts> Decider<'_, F> {
         if !restores.is_empty() {
             return Ok(Action::Restore(restores));
         }
+        self.note_backups(matching, &steps);
         let mut moved = Vec::new();
         for Move { step, owners, crossing } in &list {
             let id =

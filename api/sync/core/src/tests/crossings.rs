@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use super::model::{EXCLUDED, Here, Model, There, options};
 use super::properties::{Random, case_count, rearrange};
-use crate::{Crossings, Options, Step, crossings, split_mount};
+use crate::identify::matching::Matching;
+use crate::plan::crossings::{Crossings, crossings, split_mount};
+use crate::{Inode, Options, Step, StepSubject};
 
 const MOUNTS: [&str; 3] = ["0", "1", "2"];
 
@@ -19,7 +21,7 @@ impl Model {
         let mut count = 0;
         for _ in 0..24 {
             let Crossings { steps, is_preparation, .. } =
-                crossings(&self.identified(options).0, options);
+                crossings(&Matching::of(&self.identified(options).0, options), options);
             if steps.is_empty() {
                 return count;
             }
@@ -32,16 +34,38 @@ impl Model {
                     }
                 }
                 if let Some(base) = crossing.base_move {
-                    assert!(!self.base.contains_key(&base.to), "{base:?}");
-                    self.rebase_one(base.from, base.to.clone());
-                    match self.base.get_mut(&base.to).expect("moved") {
-                        crate::Base::Folder { inode, .. } => *inode = crossing.item.inode,
-                        crate::Base::File(file) => file.stamp.inode = crossing.item.inode,
-                    }
+                    self.hand_over(base.from, &base.to, crossing.item.inode);
                 }
             }
         }
-        panic!("no end: {:?}\n{}", crossings(&self.trees(), options), self.describe())
+        panic!("no end:\n{}", self.describe())
+    }
+
+    pub(super) fn hand_over(&mut self, from: String, to: &str, now: Inode) {
+        assert!(!self.base.contains_key(to), "{to}");
+        self.rebase_one(from, to.to_owned());
+        match self.base.get_mut(to).expect("moved") {
+            crate::Base::Folder { inode, .. } => *inode = now,
+            crate::Base::File(file) => {
+                // The later time keeps a saved file from passing for unchanged.
+                file.stamp.modified += i64::from(file.stamp.inode != now) << 32;
+                file.stamp.inode = now;
+            }
+        }
+    }
+
+    /// Updates the base after some steps of one mount. A subject's folder may lack its id.
+    pub(super) fn record_intents(&mut self, steps: &[Step], subjects: &[StepSubject]) {
+        for (step, subject) in steps.iter().zip(subjects) {
+            let mut subject = subject.clone();
+            let folder = self.there.get(crate::split(step.path()).0).map(There::id);
+            if let (true, Some(id)) = (subject.folder.id.is_empty(), folder) {
+                id.clone_into(&mut subject.folder.id);
+            }
+            if !subject.item.id.is_empty() || matches!(step, Step::MakeRemoteFolder { .. }) {
+                self.record_intent(step, &subject);
+            }
+        }
     }
 
     fn rebase_one(&mut self, from: String, to: String) {

@@ -3,7 +3,9 @@
 use node_base::NamePolicy;
 
 use super::model::{Here, Model, options};
-use crate::{Options, Step, ambiguities};
+use crate::identify::matching::Matching;
+use crate::plan::ambiguities::ambiguities;
+use crate::{Options, Step};
 
 const CLIENTS: [&str; 6] = ["a/", "a/x", "a/y", "b/", "b/x", "b/y"];
 
@@ -93,7 +95,8 @@ fn a_new_inode_number_is_no_unsent_change() {
         if is_edited {
             model.write_here("a/x", 21);
         }
-        assert_eq!(ambiguities(&model.identified(&options()).0, &options()).len(), expected);
+        let trees = model.identified(&options()).0;
+        assert_eq!(ambiguities(&Matching::of(&trees, &options()), &options()).len(), expected);
     }
 }
 

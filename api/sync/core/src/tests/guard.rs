@@ -33,7 +33,7 @@ fn check(deleted: &[String], held_files: usize) {
     deleted.iter().for_each(|path| model.remove_here(path));
     model.write_here("new here", 1000);
     model.write_there("new there", 1001);
-    assert_eq!(model.plan(&careful()).held_files, held_files, "{deleted:?}");
+    assert_eq!(model.plan(&careful()).held.files, held_files, "{deleted:?}");
     model.sync(&careful());
     let (here, there) = model.contents();
     assert!(here.contains(&1001) && there.contains(&1000), "the rest keeps syncing");
@@ -76,25 +76,16 @@ fn an_emptied_folder_is_held_only_if_it_is_large_or_unmounts_go_unnoticed() {
         // The deletion outside the emptied folder is not suspicious.
         model.remove_here("300");
         let plan = model.plan(&Options { detects_unmounts, ..careful() });
-        assert_eq!(plan.held_files, held, "{count}");
+        assert_eq!(plan.held.files, held, "{count}");
     }
-}
-
-#[test]
-fn a_series_of_more_than_twenty_deletions_waits_for_a_quiet_minute() {
-    for (files, quiet_ms, expected) in
-        [(20, 0, None), (21, 0, Some(60_000)), (21, 59_999, Some(1)), (21, 60_000, None)]
-    {
-        assert_eq!(crate::series_delay_ms(files, quiet_ms), expected);
-    }
-    assert_eq!(crate::series_delay_ms(21, -1), None, "the clock was set back");
 }
 
 #[test]
 fn held_deletions_stay_held_however_much_is_added_and_later_ones_pass() {
     let mut model = synced();
     files(29..60).iter().for_each(|path| model.remove_here(path));
-    let holding = Options { held: model.plan(&careful()).held_ids, ..careful() };
+    let holding = careful();
+    model.held = model.plan(&holding).held.ids;
     (100..200).for_each(|at| model.write_here(&format!("n{at}"), at));
     model.sync(&holding);
     model.remove_here("d/e/0");
@@ -114,7 +105,7 @@ fn a_repository_may_prune_its_own_files() {
     model.sync(&options());
     let mut removed = model.clone();
     removed.remove_here(".git");
-    assert_eq!(removed.plan(&careful()).held, [".git"]);
+    assert_eq!(removed.plan(&careful()).held.paths, [".git"]);
     (0..70).for_each(|at| model.remove_here(&format!(".git/objects/{at}")));
     model.sync(&careful());
     assert_eq!(model.listing_there(), ".git/ .git/HEAD=1000 .git/objects/");
@@ -140,10 +131,10 @@ fn in_a_replaced_folder_every_deletion_is_held_and_an_empty_one_is_not_written_t
     model.remove_here("d/e/1");
     model.write_there("new", 1000);
     let plan = model.plan(&replaced);
-    assert_eq!((plan.held_files, plan.steps.len(), plan.is_paused), (1, 1, false));
+    assert_eq!((plan.held.files, plan.steps.len(), plan.held.is_paused), (1, 1, false));
     model.here.clear();
     let plan = model.plan(&replaced);
-    assert_eq!((plan.held_files, plan.steps.len(), plan.is_paused), (60, 0, true));
+    assert_eq!((plan.held.files, plan.steps.len(), plan.held.is_paused), (60, 0, true));
 }
 
 #[test]
@@ -156,6 +147,6 @@ fn an_empty_folder_with_another_inode_may_be_a_mount_point_unless_it_is_new() {
     model.mkdir_here("m");
     model.write_there("m/y", 101);
     let plan = model.plan(&careful());
-    assert_eq!((plan.held_files, plan.steps.len()), (1, 0));
-    assert_eq!(model.plan(&Options { last_scan: Some(1), ..careful() }).held_files, 0);
+    assert_eq!((plan.held.files, plan.steps.len()), (1, 0));
+    assert_eq!(model.plan(&Options { last_scan: Some(1), ..careful() }).held.files, 0);
 }

@@ -58,6 +58,8 @@ pub(crate) struct Model {
     pub(crate) locked: BTreeSet<String>,
     pub(crate) set_aside: BTreeMap<String, String>,
     pub(crate) moved_from: BTreeMap<String, Vec<String>>,
+    /// The ids whose deletion waits.
+    pub(crate) held: BTreeSet<String>,
     pub(crate) count: u32,
 }
 
@@ -332,8 +334,7 @@ pub(crate) fn options() -> Options {
         detects_unmounts: true,
         has_trash: true,
         last_scan: None,
-        held: BTreeSet::new(),
-        refused: BTreeSet::new(),
-        stuck: BTreeSet::new(),
+        choices: BTreeMap::new(),
+        waiting: BTreeSet::new(),
     }
 }

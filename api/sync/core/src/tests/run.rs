@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::model::{Here, Model, There, remove_if_present};
+use crate::plan::content_checks::content_checks;
 use crate::tree::below;
 use crate::{
-    Base, BaseFile, Compare, Local, Options, Plan, Step, Trees, arrange, is_within,
-    leave_out_names, plan, possible_copies, questions, rebased, rename, split,
+    Base, BaseFile, Choice, Compare, Local, Options, Plan, Step, Trees, arrange, is_within,
+    leave_out_names, plan, possible_copies, rebased, rename, split,
 };
 
 const PASSES_MAX: usize = 16;
@@ -60,7 +61,7 @@ impl Model {
         if !out.is_empty() {
             trees.leave_out(|path| is_within(&out, path));
         }
-        for question in questions(&trees) {
+        for question in content_checks(&trees) {
             let content = self.content_here(&question.path);
             let Some(Local::File(local)) = trees.local.get_mut(&question.path) else {
                 panic!("only files are compared")
@@ -75,7 +76,7 @@ impl Model {
                 }
             }
         }
-        plan(trees, options)
+        plan(&trees, options, self.held.clone())
     }
 
     /// Runs passes until nothing is left to try. Returns the steps that were performed.
@@ -92,8 +93,12 @@ impl Model {
                         done.push(step);
                         continue;
                     }
-                    Err(Failed::Refused) => options.refused.extend(owners),
-                    Err(Failed::Impossible) => options.stuck.extend(owners),
+                    Err(Failed::Refused) => {
+                        owners.iter().for_each(|id| options.choose(id, Choice::Server))
+                    }
+                    Err(Failed::Impossible) => {
+                        owners.iter().for_each(|id| options.choose(id, Choice::Wait))
+                    }
                 }
                 break;
             }
@@ -101,7 +106,7 @@ impl Model {
                 continue;
             }
             let mut plan = self.plan_for(trees, moves.frozen, &options);
-            options.held = plan.held_ids;
+            self.held = plan.held.ids;
             plan.steps.retain(|step| !failed.contains(step));
             if plan.steps.is_empty() {
                 return done;
@@ -243,6 +248,17 @@ impl Model {
                 if self.content_here(path) != self.content_there(path) => {}
             _ => self.record(step.path()),
         }
+    }
+
+    /// Copies a save, and lets its document count as unchanged. Returns the copy.
+    pub(super) fn copy_save(&mut self, path: &str, to: &str) -> Local {
+        let (content, stamp) = (self.content_here(path).unwrap(), self.stamp(path).unwrap());
+        self.write_here(to, content);
+        self.base_content.insert(path.to_owned(), content);
+        if let Some(Base::File(file)) = self.base.get_mut(path) {
+            file.stamp = stamp;
+        }
+        self.trees().local[to]
     }
 
     fn forget(&mut self, path: &str) {

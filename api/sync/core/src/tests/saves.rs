@@ -4,7 +4,13 @@ use std::collections::BTreeSet;
 
 use super::model::{Model, options};
 use super::renames::check;
-use crate::{Cause, Lineage, Stage, departures};
+use crate::identify::matching::Matching;
+use crate::plan::predecessors::Lineage;
+use crate::{Cause, Departure, Stage, Trees};
+
+fn departures(trees: &Trees) -> Vec<Departure> {
+    crate::identify::departures::departures(&Matching::of(trees, &options()))
+}
 
 /// Runs commands such as `mv a b; write a; rm b; sync`.
 fn run(model: &mut Model, script: &str) {
@@ -15,7 +21,7 @@ fn run(model: &mut Model, script: &str) {
             ["purge", path] => model.remove_there(path),
             ["write", path] => model.write_here(path, 100 + model.count),
             ["sync"] => {
-                let found = departures(&model.trees(), &options()).into_iter();
+                let found = departures(&model.trees()).into_iter();
                 let found = found.filter(|departure| departure.cause == Cause::SetAside);
                 model.set_aside.extend(found.map(|it| (it.base.id().to_owned(), it.path)));
                 model.sync(&options());
@@ -91,7 +97,7 @@ fn new_content_names_its_restricted_origins() {
         let restricted = ["pay", "board"].map(|path| model.there[path].id().to_owned());
         run(&mut model, script);
         let trees = model.trees();
-        let departures = departures(&trees, &options());
+        let departures = departures(&trees);
         let is_restricted = |id: &str| restricted.iter().any(|known| known == id);
         let lineage =
             Lineage::new(&trees, departures.iter().map(|it| (it, Stage::New)), is_restricted);

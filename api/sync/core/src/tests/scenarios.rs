@@ -286,7 +286,7 @@ fn an_empty_side_holds_deletions_until_they_are_confirmed() {
     model.remove_here("x");
     let careful = Options { accept_deletions: false, ..options() };
     let plan = model.plan(&careful);
-    assert_eq!((plan.steps.len(), plan.held.len()), (0, 1));
+    assert_eq!((plan.steps.len(), plan.held.paths.len()), (0, 1));
     assert_eq!(model.plan(&options()).steps.len(), 1);
 }
 

@@ -81,6 +81,8 @@ pub(crate) struct MissingItems {
     by_inode: BTreeMap<u64, (String, Base)>,
     /// The paths that no other item has taken. A save before a drag leaves only the name.
     by_name: BTreeMap<String, String>,
+    /// A restricted file among them. Any changed file may have its content.
+    restricted: Option<String>,
 }
 
 /// An item in another synced folder that may be a missing one.
@@ -101,7 +103,15 @@ impl MissingItems {
                 by_name.insert(split(path).1.to_owned(), path.to_owned());
             }
         }
-        Self { by_inode, by_name }
+        Self { by_inode, by_name, restricted: None }
+    }
+
+    /// `is_restricted` takes a path of the base.
+    pub(crate) fn with_restricted(mut self, is_restricted: impl Fn(&str) -> bool) -> Self {
+        let files = self.by_inode.values().filter(|it| !it.1.is_folder()).map(|it| &it.0);
+        let mut gone = files.filter(|path| self.by_name.contains_key(split(path).1));
+        self.restricted = gone.find(|path| is_restricted(path)).cloned();
+        self
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -132,7 +142,7 @@ impl MissingItems {
                     continue;
                 }
                 let (Ok(kind), disk) = (entry.kind, folder.join(&entry.shown)) else { continue };
-                let sighting = self.identify(&entry.shown, kind, &disk);
+                let sighting = self.identify(&entry.shown, kind, &disk, since);
                 if matches!(kind, Kind::Folder { .. }) {
                     open.push_back((disk, has_arrived || sighting.is_some()));
                 }
@@ -142,14 +152,17 @@ impl MissingItems {
         found
     }
 
-    fn identify(&self, name: &str, kind: Kind, disk: &Path) -> Option<Sighting> {
+    fn identify(&self, name: &str, kind: Kind, disk: &Path, since: i64) -> Option<Sighting> {
         let inode = kind.inode()?;
         let known = self.by_inode.get(&inode.number);
         let found = known.and_then(|(path, was)| Some((path, compare((path, was), name, kind)?)));
-        let (path, is_certain) = match found {
-            Some((path, evidence)) => (path, evidence.is_same_inode()),
-            _ if matches!(kind, Kind::File { .. }) => (self.by_name.get(name)?, false),
-            _ => return None,
+        let (path, is_certain) = match (found, kind) {
+            (Some((path, evidence)), _) => (path, evidence.is_same_inode()),
+            (None, Kind::File { seen, .. }) => {
+                let restricted = self.restricted.as_ref().filter(|_| seen.ctime_ms >= since);
+                (self.by_name.get(name).or(restricted)?, false)
+            }
+            (None, _) => return None,
         };
         Some(Sighting { path: path.clone(), disk: disk.to_owned(), inode, is_certain })
     }

@@ -9,6 +9,7 @@ pub(super) mod returns;
 pub(crate) mod siblings;
 pub(super) mod suspects;
 mod trace;
+mod vanished;
 
 use api_client::CallError;
 use api_types::v1::error::ErrorCode;

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use api_sync_core::{
-    Arrival, Base, Cause, Departure, Inode, Local, Nominations, Notes, Remote, Trees,
+    Arrival, Base, Cause, Departure, Inode, Local, Nominations, Notes, Remote, Trees, chain,
     changed_locally, split,
 };
 use futures_util::future::try_join_all;
@@ -14,7 +14,7 @@ use node_base::plant::{self, Bug};
 
 use super::siblings::Sibling;
 use super::trace::{Link, NewItem, Search, Trace, Traces};
-use super::{IN_FLIGHT, handover};
+use super::{IN_FLIGHT, handover, vanished};
 use crate::failure::Failure;
 use crate::local::scan::Scan;
 use crate::local::search;
@@ -124,6 +124,7 @@ impl Inquiry<'_> {
         near.retain(|it| it.owner.is_continuous || is_beside(it));
         near.retain(|it| own.can_join(it).unwrap_or(false));
         if !near.is_empty() {
+            self.vanished_there(&near, &mut found).await?;
             self.new_there(&near, &mut found).await?;
             self.missing_there(&near, &mut found).await?;
         }
@@ -220,7 +221,13 @@ impl Inquiry<'_> {
         found: &mut Findings,
     ) -> Result<(), StateError> {
         let (Round { trees, scan, is_first, .. }, ledger) = (self.round, self.state.ledger());
-        let missing = Arc::new(search::MissingItems::of(scan, &trees.base));
+        let is_restricted = |path: &str| {
+            chain(path)
+                .filter_map(|it| trees.base.get(it))
+                .any(|it| self.notes.is_restricted(it.id()))
+        };
+        let missing =
+            Arc::new(search::MissingItems::of(scan, &trees.base).with_restricted(is_restricted));
         if !is_first || missing.is_empty() {
             return Ok(());
         }
@@ -240,6 +247,34 @@ impl Inquiry<'_> {
         }
         if has_found != stored.is_some() {
             ledger.store(SEARCHING_SINCE, &has_found.then_some(since))?;
+        }
+        Ok(())
+    }
+
+    async fn vanished_there(
+        &self,
+        others: &[&Sibling],
+        found: &mut Findings,
+    ) -> Result<(), StateError> {
+        let Trees { local, base, .. } = &self.round.trees;
+        let is_new = |(path, now): &(&String, &Local)| {
+            matches!(now, Local::File(it) if it.stamp.size > 0) && !base.contains_key(*path)
+        };
+        let new = Vec::from_iter(local.iter().filter(is_new).map(|it| it.0));
+        let since = self.state.seen()?.unwrap_or_default() - LEFT_WITHIN_MS;
+        for other in others {
+            if new.is_empty() || other.owner.restricted.is_empty() {
+                continue;
+            }
+            let (ledger, root, ids) =
+                (other.ledger.clone(), other.root().to_owned(), other.owner.restricted.clone());
+            let find = move || vanished::find(&ledger, &root, &ids, since);
+            if let Some(id) = self.engine.world.blocking(find).await? {
+                // This is no id, which would show that the item was seen twice.
+                let suspect =
+                    |path: &&String| (other.ledger.name(), format!("like {id}"), (*path).clone());
+                found.nominations.suspects.extend(new.iter().map(suspect));
+            }
         }
         Ok(())
     }

@@ -271,7 +271,8 @@ fn pass_restrictions(
         base.extend(old.base_subtree(path)?);
     }
     let has_arrived = |id: &str| matches!(new.nodes.get(id), Ok(Some(_)));
-    let passed = runs[from].notes.hand_over(&base, (path, handover.inode), has_arrived);
+    let passed =
+        runs[from].notes.hand_over(&base, (path, &handover.id, handover.inode), has_arrived);
     runs[to].notes.receive(&passed);
     Ok(())
 }

@@ -11,7 +11,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use api_sync_core::{Base, Inode, join, rebased};
+use api_sync_core::{Base, Inode, join, rebased, split};
 use node_base::limits::DEPTH_MAX;
 use node_world::World;
 use serde::de::DeserializeOwned;
@@ -136,6 +136,23 @@ impl Ledger {
         ids: impl IntoIterator<Item = &'i str>,
     ) -> io::Result<BTreeMap<String, Row>> {
         Ok(self.latest(ids)?.into_iter().filter(|(_, row)| !row.is_removed).collect())
+    }
+
+    /// Returns the rows of the base entries directly in these folders, by id. It reads all rows.
+    pub(crate) fn synced_in(
+        &self,
+        folders: &BTreeSet<String>,
+    ) -> io::Result<BTreeMap<String, Row>> {
+        let mut found = BTreeMap::new();
+        if let Some(file) = self.open(ROWS)?.filter(|_| !folders.is_empty()) {
+            let keep = |row: Row| match !row.is_removed && folders.contains(split(&row.path).0) {
+                true => drop(found.insert(row.base.id().to_owned(), row)),
+                false => drop(found.remove(row.base.id())),
+            };
+            frames::scan(&*file, |_| true, keep)?;
+        }
+        found.remove("");
+        Ok(found)
     }
 
     /// Returns those of the inodes that are in the base, and possibly others.

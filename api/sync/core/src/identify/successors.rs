@@ -1,0 +1,109 @@
+//! Notes which new files have restricted content, while the trees still show why.
+//!
+//! That carries restrictions, and never an identity.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use node_base::name_forms;
+use node_base::save_names::is_backup_of;
+
+use super::departures::{Cause, Departure};
+use super::matching::{Matching, companions};
+use super::similarity::possible_successors;
+use crate::decide::Decider;
+use crate::facts::Facts;
+use crate::step::Step;
+use crate::tree::{Base, Trees, chain, split};
+
+/// How many vanished files one decision compares with the new ones.
+const VANISHED_MAX: usize = 100;
+
+impl<F: Facts> Decider<'_, F> {
+    /// Notes a departure in every synced folder, because a move may still take its inode to any.
+    fn share(&mut self, departure: &Departure) {
+        let departure = self.mounting.unmount(departure);
+        let restricted = Vec::from_iter(departure.ids().filter(|id| self.is_restricted(id)));
+        for notes in &mut self.notes {
+            for id in &restricted {
+                if !notes.is_restricted(id) {
+                    notes.assume_restricted(id);
+                }
+            }
+            if !notes.has_departure(&departure) {
+                notes.add_departure(departure.clone());
+            }
+        }
+    }
+
+    /// Passes on those of the restricted departures whose inode is now in another synced folder.
+    pub(super) fn share_carried(&mut self, trees: &Trees, departures: &[Departure]) {
+        let local = trees.local.iter().take_while(|_| !departures.is_empty());
+        let local = BTreeMap::from_iter(local.map(|(path, it)| (it.inode(), (path, it))));
+        for departure in departures.iter().filter(|it| it.base.inode().born != 0) {
+            if let Some((path, now)) = local.get(&departure.base.inode())
+                && self.mounting.locate(path).0 != self.mounting.locate(&departure.path).0
+            {
+                self.share(&departure.clone().held_by(now));
+            }
+        }
+    }
+
+    /// Gives a new file the restrictions of one that vanished, if it has most of its content.
+    ///
+    /// A save may leave the old content, with the inode, under another name. So a file has also
+    /// vanished if it got a backup's name, and it has for a new file at its path.
+    pub(super) async fn trace_successors(
+        &mut self,
+        matching: &Matching<'_>,
+        mut vanished: Vec<Departure>,
+    ) -> Result<(), F::Error> {
+        let (trees, mut replaced) = (matching.trees, BTreeSet::new());
+        for (local, path) in matching.pairs().filter(|(local, path)| local != path) {
+            let is_backup = is_backup_of(split(local).1, split(path).1);
+            let is_refilled = trees.local.contains_key(path) && matching.base_of(path).is_none();
+            let mut ids = chain(path).filter_map(|it| trees.base.get(it)).map(Base::id);
+            if (is_backup || is_refilled)
+                && ids.any(|id| self.is_restricted(id))
+                && self.attempts.compared.insert(trees.base[path].id().to_owned())
+            {
+                vanished.push(Departure::new(&trees.base, path, Cause::Superseded));
+                replaced.extend((!is_backup).then_some(path));
+            }
+        }
+        if vanished.is_empty() {
+            return Ok(());
+        }
+        let possible = possible_successors(matching, &vanished, |id| self.is_restricted(id));
+        let possible = possible.filter_map(|(departure, (was, mut paths))| {
+            paths.retain(|it| *it == departure.path || !replaced.contains(&*departure.path));
+            (!paths.is_empty()).then_some((departure, (was, paths)))
+        });
+        let (departures, candidates): (Vec<_>, Vec<_>) = possible.take(VANISHED_MAX).unzip();
+        let found = self.facts.resembling(&candidates).await?;
+        for (departure, paths) in departures.into_iter().zip(found) {
+            for path in paths {
+                self.share(&departure.clone().held_by(&trees.local[path]));
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes the unsent backups of the restricted files that these steps take away from them.
+    pub(crate) fn note_backups(&mut self, matching: &Matching<'_>, steps: &[&Step]) {
+        let moved = steps.iter().filter_map(|step| match step {
+            Step::MoveLocal { id, .. } if self.is_restricted(id) => Some(id.as_str()),
+            _ => None,
+        });
+        let (trees, moved) = (matching.trees, BTreeSet::from_iter(moved));
+        for local in trees.local.keys().take_while(|_| !moved.is_empty()) {
+            let path = matching.base_of(local).filter(|it| moved.contains(trees.base[*it].id()));
+            let Some(path) = path else { continue };
+            for backup in companions(trees, local) {
+                if name_forms::is_form_of(split(backup).1, split(local).1) {
+                    let departure = Departure::new(&trees.base, path, Cause::Superseded);
+                    self.share(&departure.held_by(&trees.local[backup]));
+                }
+            }
+        }
+    }
+}
