@@ -252,16 +252,18 @@ mod tests {
     }
 
     #[test]
-    fn a_moved_file_is_recognizable_by_its_content_or_birth_time() {
+    fn a_moved_file_is_recognizable_by_its_content_birth_time_or_renames() {
         use Change::{Edited, Moved, Saved};
-        for (change, lacks_birth_times, expected) in [
-            (Moved, true, true),
-            (Edited, false, true),
-            (Edited, true, false),
-            (Saved, false, false),
+        for (change, lacks_birth_times, splits_renames, expected) in [
+            (Moved, true, true, true),
+            (Edited, false, true, true),
+            (Edited, true, true, false),
+            (Saved, false, true, false),
+            (Saved, false, false, true),
         ] {
             let item = Item { changes: [Moved, change].into(), ..synced().0.items.remove(0) };
-            let machine = MachineOptions { lacks_birth_times, ..MachineOptions::default() };
+            let machine =
+                MachineOptions { lacks_birth_times, splits_renames, ..MachineOptions::default() };
             assert_eq!(item.is_recognizable(&machine), expected, "{change:?} on {machine:?}");
         }
     }

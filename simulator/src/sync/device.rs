@@ -92,6 +92,8 @@ pub(super) struct DeviceState {
     /// It has warned that it made an item private, because the item's restrictions were unknown.
     pub(super) has_private_items: bool,
     pub(super) has_user_changes: bool,
+    /// Its watcher was stopped, or may have lost events.
+    has_missed_events: bool,
     /// The user answers each question about a move with no.
     pub(super) declines: bool,
     /// The items whose moves it has asked about.
@@ -160,7 +162,14 @@ impl Device {
         Some(folder.reports().borrow().clone())
     }
 
+    /// Returns its machine as the client has seen it so far.
+    pub(super) fn witnessed(&self) -> MachineOptions {
+        let splits_renames = self.options.splits_renames || self.state().has_missed_events;
+        MachineOptions { splits_renames, ..self.options }
+    }
+
     pub(super) fn exclude(&self, path: Option<String>) {
+        self.state().has_missed_events |= path.is_some();
         self.state().excluded = path;
         self.changed.notify_one();
     }
@@ -168,6 +177,7 @@ impl Device {
     pub(super) fn close(&self, root: usize, stop_reason: StopReason) {
         self.note(format_args!("closes root {root}: {stop_reason:?}"));
         self.state().stop_reasons.insert(root, stop_reason);
+        self.state().has_missed_events = true;
         self.changed.notify_one();
     }
 
@@ -188,6 +198,8 @@ impl Device {
             Some(fault) => self.state().faults.insert(number, fault),
             None => self.state().faults.remove(&number),
         };
+        self.state().has_missed_events |=
+            matches!(fault, Some(DeviceFault::FullDisk | DeviceFault::WatcherOverflow));
         self.machine.set_free_bytes(self.has_fault(DeviceFault::FullDisk).then_some(0));
         let overflow = if self.has_fault(DeviceFault::WatcherOverflow) { 0.5 } else { 0.0 };
         self.machine.set_watch_faults(WatchFaults { overflow, ..WatchFaults::default() });
@@ -254,6 +266,7 @@ impl Device {
             let down_ms = {
                 let mut state = self.state();
                 (state.process, state.folders) = (None, BTreeMap::new());
+                state.has_missed_events = true;
                 state.ending.take().map_or(0, |(_, down_ms)| down_ms)
             };
             self.cluster.sleep(Duration::from_millis(down_ms)).await;

@@ -78,7 +78,10 @@ impl Item {
     pub(super) fn is_recognizable(&self, machine: &MachineOptions) -> bool {
         use Change::{Carried, Crossed, Edited, Left, Moved, Saved};
         let any = |changes: &[Change]| changes.iter().any(|it| self.changes.contains(it));
-        if any(&[Saved]) && any(&[Moved, Crossed, Left]) || any(&[Left]) && any(&[Moved, Crossed]) {
+        // Each synced folder has its own watcher, so none pairs the ends of a move between two.
+        let is_watched = !machine.splits_renames && machine.event_delay_max.is_zero();
+        let has_unseen_move = any(&[Crossed, Left]) || any(&[Moved]) && !is_watched;
+        if any(&[Saved]) && has_unseen_move || any(&[Left]) && any(&[Moved, Crossed]) {
             return false;
         }
         // Two files that are created in the same tick can have the same inode and birth time.

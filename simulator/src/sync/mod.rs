@@ -200,7 +200,7 @@ impl SyncFixture {
         }));
         let summary = "a device wrote before its user had changed anything";
         violations.extend(checks::violation(checks::NO_INVENTION, summary, &idle_writes));
-        let machines = Vec::from_iter(devices.iter().map(|device| device.options));
+        let machines = Vec::from_iter(devices.iter().map(|device| device.witnessed()));
         if has_settled && self.users.contends {
             violations.extend(checks::uncontended_files(ledger, view));
             violations.extend(checks::doubled_files(ledger, view, &machines));

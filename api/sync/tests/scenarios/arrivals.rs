@@ -593,3 +593,25 @@ async fn a_dragged_folder_gets_the_patterns_of_its_destination() {
     let there = Vec::from_iter(two.archive.files().into_keys());
     assert_eq!(there, ["paid/a", "paid/old/b", "paid/old/x.key"]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_that_is_saved_renamed_and_dragged_keeps_its_restrictions_and_others_get_none() {
+    let text = |last: &str| (0..20).map(|it| format!("salary {it}\n")).collect::<String>() + last;
+    for (path, source_is_first) in [("pay/old/c", false), ("pay/old/c", true), ("own", false)] {
+        let two = TwoFolders::new().await;
+        two.source.write(path, text("").as_bytes());
+        two.source.sync().await;
+        if path == "own" {
+            two.team.restrict(path);
+            two.source.sync().await;
+        }
+        fs::remove_file(two.source.path(path)).expect("removed");
+        two.target.write("wages", text("and a bonus").as_bytes());
+        two.target.write("menu", text("").replace("salary", "soup").as_bytes());
+        if source_is_first {
+            two.source.sync().await;
+        }
+        two.check(&["keep", "pay/a", "pay/old/b"], &["menu", "wages"]).await;
+        assert!(two.archive.is_restricted("wages") && !two.archive.is_restricted("menu"), "{path}");
+    }
+}

@@ -46,27 +46,34 @@ async fn ids_survive_renames_with_edits_swaps_and_reused_names_in_one_round() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_released_server_gets_no_content_that_it_cannot_restrict() {
+async fn nothing_is_sent_to_a_server_that_does_not_say_what_is_restricted() {
     let share = Share::new().await;
     let ann = Person::new(&share);
     share.proxy.remove_route("/sync/restrictions");
     share.proxy.remove_feed_restrictions();
-    share.proxy.remove_route("/sync/predecessors");
     ann.write("pay.txt", b"first");
+    assert!(ann.try_sync(|_| ()).await.is_err());
+    assert!(share.files().is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_write_that_a_download_displaced_is_a_conflict_and_a_similar_name_is_not() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write("x.txt", b"first");
     ann.sync().await;
-    share.restrict("pay.txt");
-    let id = share.find("pay.txt");
-    ann.rename("pay.txt", "pay.txt.bak");
-    ann.write("pay.txt", b"second");
-    ann.write("menu.txt", b"soup");
+    share.restrict("x.txt");
+    // A killed run had hidden the file, and a program then wrote to it.
+    ann.write(".scaidrive-old-0-1-x.txt.part", b"displaced");
+    let lookalike = format!("x (conflict of {} yesterday).txt", ann.host.device());
+    ann.write(&lookalike, b"renamed by hand");
     for _ in 0..2 {
-        let (_, outcome) = ann.sync_with(|_| ()).await;
-        assert!(!outcome.problems.is_empty(), "{outcome:?}");
-        assert!(outcome.problems[0].line().contains("until all its nodes are upgraded"));
-        let files = share.files();
-        assert_eq!(Vec::from_iter(files.keys()), ["menu.txt", "pay.txt"]);
-        assert_eq!((&files["pay.txt"][..], &share.find("pay.txt")), (&b"second"[..], &id));
+        ann.sync().await;
     }
+    assert_synced(&ann, &share);
+    let copy = share.files().into_iter().find(|it| it.1 == b"displaced").expect("it is sent").0;
+    assert!(share.is_restricted(&copy) && share.files().contains_key(&lookalike));
+    assert_eq!(share.conflicts("resolution", "KEEP_BOTH").len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

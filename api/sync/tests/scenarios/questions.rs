@@ -112,12 +112,12 @@ async fn renames_saves_git_and_equal_folders_do_not_ask() {
 }
 
 #[tokio::test]
-async fn an_older_server_causes_no_question_inside_a_share() {
+async fn a_move_waits_if_the_server_does_not_say_who_can_read() {
     let (share, ann) = scene(&["a"]).await;
     share.proxy.remove_route("/compare");
     ann.rename("a", "public/a");
-    assert_eq!(ask(&ann).await, []);
-    assert_eq!(on_server(&share), ["public/a"]);
+    assert_eq!(ask(&ann).await.len(), 1);
+    assert_eq!(on_server(&share), ["a"]);
 }
 
 #[tokio::test]

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use http::Method;
 use raft_meta::table::item::ItemId;
 use serde_json::json;
+use simulator_machine::MachineOptions;
 use simulator_world::Chance;
 
 use super::SINGLE;
@@ -84,7 +85,8 @@ impl<'a> Colleague<'a> {
         chance: &Chance,
         suits: impl Fn(usize, &str) -> bool,
     ) -> Option<usize> {
-        let machine = &self.fixture.device().options;
+        // The client may yet be stopped before it has sent the changes.
+        let machine = &MachineOptions { splits_renames: true, ..self.fixture.device().options };
         let items = (0..self.known.items.len()).filter(|&item| {
             let is_spared = self
                 .spared

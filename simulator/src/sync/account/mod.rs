@@ -213,10 +213,10 @@ impl SyncFixture {
         let (device, ledger) = (self.device(), &self.users.state().ledger);
         let lost = checks::no_loss(ledger, view, &[device.tree(SYNCED), device.tree(LOCAL_TRASH)]);
         if contends {
-            return lost.or_else(|| checks::doubled_files(ledger, view, &[device.options]));
+            return lost.or_else(|| checks::doubled_files(ledger, view, &[device.witnessed()]));
         }
         lost.or_else(|| checks::exact_result(ledger, view))
-            .or_else(|| outcome::check_kept(ledger, view, &device.options))
+            .or_else(|| outcome::check_kept(ledger, view, &device.witnessed()))
             .or_else(|| checks::ordinary_items(ledger, view, &FOLDERS))
     }
 }

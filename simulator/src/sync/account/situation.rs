@@ -212,7 +212,7 @@ impl SyncFixture {
             self.cluster.sleep(POLL_INTERVAL * 2 + (self.cluster.now() - start)).await;
             let view = Box::pin(self.view()).await;
             let ledger = &self.users.state().ledger;
-            if let Some(lost) = check_kept(ledger, &view, &device.options) {
+            if let Some(lost) = check_kept(ledger, &view, &device.witnessed()) {
                 return Some(Violation { what: format!("while it lasts, {}", lost.what), ..lost });
             }
             let mut reports = self.roots().filter_map(|root| device.report(root));
