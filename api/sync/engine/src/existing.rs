@@ -16,7 +16,7 @@ use crate::host::Host;
 use crate::local::filter::Selection;
 use crate::local::ignore_files::{self, IgnoreFiles};
 use crate::local::scan::Scan;
-use crate::reconcile::unchecked::pattern_for;
+use crate::reconcile::filters::unchecked::pattern_for;
 use crate::remote::history;
 use crate::state::Chunk;
 use crate::transfer::chunking;

@@ -19,7 +19,7 @@ use crate::local::filter::{FOLDER_ICON, IGNORE_FILE, Selection, is_wastebasket};
 use crate::local::ignore_files::{IgnoreFiles, RemoteIgnoreFile, read_in};
 use crate::local::scan::{self, Scan, SkippedItem};
 use crate::place::{Found, Place, create_folders};
-use crate::reconcile::ignore_file::{fetch_above, fetch_or_warn, waiting_failure};
+use crate::reconcile::filters::ignore_file::{fetch_above, fetch_or_warn, waiting_failure};
 use crate::state::Chunk;
 use crate::transfer::chunking::SMALL_MAX;
 use crate::transfer::engine::{Engine, TransferError};

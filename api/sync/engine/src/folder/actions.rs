@@ -16,7 +16,7 @@ use crate::local::disk::{Kind, Part};
 use crate::local::index::CONFLICT_MARK;
 use crate::local::scan;
 use crate::local::trash::Trash;
-use crate::reconcile::kept::KeptChoice;
+use crate::reconcile::filters::kept::KeptChoice;
 use crate::reconcile::outcome::HeldDeletions;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::questions;

@@ -12,8 +12,8 @@ use crate::host::Host;
 use crate::local::disk::{FileStat, Kind, Part};
 use crate::local::filter::{IGNORE_FILE, Selection};
 use crate::local::scan;
+use crate::reconcile::filters::unchecked::pattern_for;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::unchecked::pattern_for;
 use crate::state::intents::Intent;
 use crate::state::records::Filters;
 use crate::state::{Edit, State};
@@ -243,7 +243,7 @@ mod tests {
 
     use super::{IgnorePatterns, check_shared, parse_device};
     use crate::failure::Cause;
-    use crate::reconcile::unchecked::pattern_for;
+    use crate::reconcile::filters::unchecked::pattern_for;
 
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..Default::default() })]

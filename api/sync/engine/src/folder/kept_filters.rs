@@ -17,7 +17,7 @@ use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, folder_path, normalised};
 use crate::local::filter_backup::{FilterBackup, FilterLists, PLACEHOLDER};
 use crate::local::scan;
-use crate::reconcile::unchecked::pattern_for;
+use crate::reconcile::filters::unchecked::pattern_for;
 use crate::state::records::{Filters, SelectedFolder};
 use crate::state::{Edit, State, status};
 

@@ -51,7 +51,7 @@ pub use self::stopped::{forget_if_damaged, prune_stopped, stop_syncing, stopped_
 pub use self::synced_change::{Author, ChangeKind, SyncedChange, Undo};
 pub use crate::failure::SkipCause;
 pub use crate::local::trash::space::TrashUsage;
-pub use crate::reconcile::kept::KeptChoice;
+pub use crate::reconcile::filters::kept::KeptChoice;
 pub use crate::reconcile::outcome::MoveQuestion;
 pub use crate::reconcile::pair::FilterChange;
 pub use crate::transfer::engine::WarningCause;

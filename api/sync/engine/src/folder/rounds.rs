@@ -22,9 +22,9 @@ use crate::folder::signals::{Inbox, Reply, Signal};
 use crate::folder::{evict, presence, withheld};
 use crate::local::watcher::Watcher;
 
+use crate::reconcile::execute::running::RunningTransfers;
 use crate::reconcile::outcome::{HeldDeletions, Outcome};
 use crate::reconcile::pair::{FilterChange, Pair};
-use crate::reconcile::running::RunningTransfers;
 use crate::reconcile::{sync, wait};
 use crate::remote::feed::FetchedPage;
 use crate::transfer::engine::Engine;

@@ -3,7 +3,7 @@
 use crate::failure::{Cause, Failure};
 use crate::folder::open::SyncedFolder;
 use crate::local::filter::{Selection, folder_path};
-use crate::reconcile::unchecked::{literal_path, pattern_for};
+use crate::reconcile::filters::unchecked::{literal_path, pattern_for};
 use crate::state::intents::Intent;
 use crate::state::records::{SelectedFolder, UncheckedFolder};
 use crate::state::{Edit, State};

@@ -14,7 +14,8 @@ use crate::folder::registry::{Record, Registry, identity, in_use};
 use crate::folder::{claim, locate, selection};
 use crate::host::Host;
 use crate::local::disk;
-use crate::reconcile::{resumption, sync};
+use crate::reconcile::filters::resumption;
+use crate::reconcile::sync;
 use crate::state::ledger::{self, Ledger, Owner};
 use crate::state::{SMALL_CACHE_BYTES, State, StateError};
 

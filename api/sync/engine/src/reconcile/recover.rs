@@ -15,9 +15,9 @@ use crate::local::disk::{self, Kind};
 use crate::local::durable::GroupSync;
 use crate::local::scan::part_name;
 use crate::local::search;
+use crate::reconcile::execute::running::lasting;
+use crate::reconcile::filters::resumption;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::resumption;
-use crate::reconcile::running::lasting;
 use crate::remote::confirmations::version_chunks;
 use crate::state::intents::{
     Intent, IntentBatch, LocalEffect, LocalPlace, PlannedUpload, RemoteEffect, UploadTarget,

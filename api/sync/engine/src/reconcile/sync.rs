@@ -27,13 +27,13 @@ use crate::local::disk::{self, FsCapabilities};
 use crate::local::scan;
 use crate::local::trash::{self, Trash};
 use crate::reconcile::answer::Readers;
-use crate::reconcile::compare::{Comparison, moving_too_fast};
 use crate::reconcile::execute::QueuedPlan;
+use crate::reconcile::execute::running::RunningTransfers;
+use crate::reconcile::observe::compare::{Comparison, moving_too_fast};
+use crate::reconcile::observe::round::{self, Round};
 use crate::reconcile::outcome::Outcome;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::questions;
-use crate::reconcile::round::{self, Round};
-use crate::reconcile::running::RunningTransfers;
 use crate::remote::feed::{Feed, FetchedPage};
 use crate::remote::items;
 use crate::remote::restrictions::Restrictions;
@@ -148,7 +148,9 @@ async fn run_passes(
     let mut edits = feed.take_edits();
     edits.extend(Edit::notes(&mut notes));
     edits.extend(since.map(Edit::ScannedAt));
-    edits.extend(Box::pin(super::folder_times::apply(engine, pair, state, &outcome)).await?);
+    edits.extend(
+        Box::pin(super::execute::folder_times::apply(engine, pair, state, &outcome)).await?,
+    );
     if pair.memory.watcher.is_none() || pair.memory.unsure_since.is_some() {
         edits.extend(since.map(Edit::ForgetOwn));
     }

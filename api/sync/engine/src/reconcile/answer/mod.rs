@@ -24,10 +24,11 @@ use crate::failure::Failure;
 use crate::host::Host;
 use crate::local::scan::Scan;
 use crate::local::{regenerated, renames};
-use crate::reconcile::failures::BackgroundFailures;
+use crate::reconcile::execute::failures::BackgroundFailures;
+use crate::reconcile::filters::ignore_file;
+use crate::reconcile::observe::round::Round;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::round::Round;
-use crate::reconcile::{ignore_file, questions};
+use crate::reconcile::questions;
 use crate::state::view::Reader;
 use crate::transfer::engine::Engine;
 

@@ -11,7 +11,7 @@ use api_sync_core::{Base, Inode, join, split};
 use serde::{Deserialize, Serialize};
 
 use super::IN_TRANSIT_MS;
-use crate::reconcile::inclusion;
+use crate::reconcile::filters::inclusion;
 use crate::reconcile::pair::Pair;
 use crate::state::{Edit, State, StateError};
 

@@ -7,6 +7,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use api_sync_core::Notes;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use node_base::{Duration, NamePolicy, sha256};
@@ -21,7 +22,6 @@ use crate::remote::device::Device;
 use crate::state::ledger::{Ledger, Owner, WRITE};
 use crate::state::{SMALL_CACHE_BYTES, State, StateError, status};
 use crate::transfer::engine::Engine;
-use api_sync_core::Notes;
 
 const TURN: &str = "moves.lock";
 const WANTED: &str = "wanted";

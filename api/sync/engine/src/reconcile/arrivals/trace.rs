@@ -5,12 +5,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_sync_core::{Base, Evidence, Inode, Local, evidence, split};
+use api_sync_core::{Base, Evidence, Inode, Local, Suspects, chain, evidence, split};
 
 use crate::local::disk;
 use crate::state::ledger::{Key, Ledger, Owner, Row};
-use api_sync_core::Suspects;
-use api_sync_core::chain;
 
 /// A common name matches most frames, so a larger ledger is searched by name only if its folder
 /// is known to have restricted items.

@@ -17,10 +17,12 @@ use crate::host::Host;
 use crate::local::disk::Part;
 use crate::local::scan;
 use crate::reconcile::answer::{Answers, Source};
-use crate::reconcile::compare::moving_too_fast;
 use crate::reconcile::execute::{Executor, can_queue};
-use crate::reconcile::round::Round;
-use crate::reconcile::{kept, moves, relocation, transfers};
+use crate::reconcile::execute::{moves, transfers};
+use crate::reconcile::filters::kept;
+use crate::reconcile::observe::compare::moving_too_fast;
+use crate::reconcile::observe::round::Round;
+use crate::reconcile::relocation;
 use crate::state::Edit;
 
 impl Run<'_> {

@@ -14,8 +14,8 @@ use crate::folder::actions::parse_copy;
 use crate::host::Platform;
 use crate::local::trash::time_in_name;
 use crate::reconcile::arrivals::suspects::{Findings, Inquiry};
-use crate::reconcile::round::Round;
-use crate::reconcile::{ignore_file, kept};
+use crate::reconcile::filters::{ignore_file, kept};
+use crate::reconcile::observe::round::Round;
 use crate::state::StateError;
 
 /// How many joint plans a round makes. After that, suspects wait for the next round.

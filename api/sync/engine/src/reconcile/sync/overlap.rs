@@ -10,7 +10,7 @@ use api_sync_core::Step;
 use super::{Progress, Run};
 use crate::failure::Failure;
 use crate::reconcile::execute::QueuedPlan;
-use crate::reconcile::round::Round;
+use crate::reconcile::observe::round::Round;
 
 impl Run<'_> {
     /// Queues a plan behind the previous one, and then waits for that one.

@@ -7,8 +7,8 @@ use node_base::{Duration, NamePolicy};
 use super::Run;
 use crate::failure::{SkipCause, skip_message};
 use crate::local::scan::SkippedItem;
-use crate::reconcile::ignore_file::waiting_failure;
-use crate::reconcile::round::Round;
+use crate::reconcile::filters::ignore_file::waiting_failure;
+use crate::reconcile::observe::round::Round;
 use crate::transfer::engine::WarningCause;
 
 impl Run<'_> {

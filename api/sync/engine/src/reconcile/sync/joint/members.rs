@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use api_sync_core::{Local, Observation, Pass, Remote, Snapshot, TakenOut, split};
 
 use crate::reconcile::arrivals::suspects::Findings;
-use crate::reconcile::round::Round;
+use crate::reconcile::observe::round::Round;
 use crate::reconcile::sync::Run;
 use crate::state::StateError;
 

@@ -22,7 +22,7 @@ use crate::failure::{Exit, Failure, TransferError, call_message};
 use crate::reconcile::answer::{Answers, Readers, Source};
 use crate::reconcile::arrivals::handover::{self, Effect, Handover};
 use crate::reconcile::arrivals::{IN_FLIGHT, is_final};
-use crate::reconcile::kept;
+use crate::reconcile::filters::kept;
 use crate::state::StateError;
 
 struct JointTree<'a> {

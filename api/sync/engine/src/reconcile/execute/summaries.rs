@@ -10,13 +10,13 @@ use crate::local::disk::FileStat;
 use crate::local::index::{self, CONFLICT_MARK};
 use crate::local::scan::Scan;
 use crate::reconcile::execute::Done;
-use crate::reconcile::round::Round;
-use crate::reconcile::running::CompletedFile;
+use crate::reconcile::execute::running::CompletedFile;
+use crate::reconcile::observe::round::Round;
 use crate::state::Edit;
 use crate::state::changes::Summary;
 
 /// Returns `None` unless the plan only adds items or versions, and all its steps have succeeded.
-pub(super) fn settled(
+pub(crate) fn settled(
     round: &mut Round,
     steps: &[Step],
     completed: &[CompletedFile],

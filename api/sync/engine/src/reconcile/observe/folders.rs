@@ -9,32 +9,32 @@ use api_sync_core::{Base, Local, Remote, Trees, chain, is_within, join};
 
 use crate::local::filter::Selection;
 use crate::local::scan::Scan;
-use crate::reconcile::inclusion;
+use crate::reconcile::filters::inclusion;
 use crate::state::view::View;
 use crate::state::{Edit, State, StateError};
 
 /// How many corrections of the base are written together.
 const EDITS_MAX: usize = 4_096;
 
-pub(super) struct FolderReader {
-    pub(super) state: Arc<State>,
-    pub(super) root: PathBuf,
+pub(crate) struct FolderReader {
+    pub(crate) state: Arc<State>,
+    pub(crate) root: PathBuf,
     /// The id of the synced folder; empty for the share's root.
-    pub(super) root_id: String,
-    pub(super) selection: Selection,
+    pub(crate) root_id: String,
+    pub(crate) selection: Selection,
     /// The paths of the server's items that are left to other synced folders.
-    pub(super) elsewhere: BTreeSet<String>,
+    pub(crate) elsewhere: BTreeSet<String>,
     /// The time since the previous scan, in milliseconds.
-    pub(super) window: Option<RangeInclusive<i64>>,
+    pub(crate) window: Option<RangeInclusive<i64>>,
     /// See [`inclusion::taken_out`]. It is searched for at most once.
-    pub(super) taken_out: Option<BTreeSet<String>>,
+    pub(crate) taken_out: Option<BTreeSet<String>>,
     /// Not yet written.
-    pub(super) edits: Vec<Edit>,
+    pub(crate) edits: Vec<Edit>,
 }
 
 impl FolderReader {
     /// `scan` has the folder's local children.
-    pub(super) fn read(&mut self, folder: &str, scan: &Scan) -> Result<Trees, StateError> {
+    pub(crate) fn read(&mut self, folder: &str, scan: &Scan) -> Result<Trees, StateError> {
         let is_selected = chain(folder).all(|path| self.selection.takes(path, true));
         let mut view = self.state.view()?;
         if is_selected && self.include(&view, folder, scan)? {
@@ -96,7 +96,7 @@ impl FolderReader {
     }
 
     /// Writes the edits. If a crash loses them, the next scan derives them again.
-    pub(super) fn flush(&mut self) -> Result<(), StateError> {
+    pub(crate) fn flush(&mut self) -> Result<(), StateError> {
         self.state.write_unsynced(&std::mem::take(&mut self.edits))
     }
 

@@ -12,7 +12,7 @@ use crate::host::FileType;
 use crate::local::filter::IGNORE_FILE;
 use crate::local::ignore_files::{BYTES_MAX, TOO_LARGE};
 use crate::reconcile::execute::Executor;
-use crate::reconcile::server_steps;
+use crate::reconcile::execute::server_steps;
 use crate::state::Edit;
 use crate::state::intents::{Intent, LocalEffect};
 use crate::state::receipts::Receipt;
@@ -22,7 +22,7 @@ use crate::transfer::engine::TransferError;
 type Failed = Vec<(usize, TransferError)>;
 
 /// Makes the moves. Unless all succeed, the base gets them from their open intents.
-pub(super) async fn run(
+pub(crate) async fn run(
     mut executor: Executor<'_>,
     moves: &Arrangement,
 ) -> Result<Failed, Failure> {

@@ -18,7 +18,7 @@ const REJECTED: &str =
     "it may come from a restricted item, and you have no permission to write or restrict it";
 
 /// Returns the paths that must not be written, each with the reason.
-pub(super) async fn send(
+pub(crate) async fn send(
     executor: &Executor<'_>,
     origins: Declarations,
 ) -> Result<BTreeMap<String, TransferError>, Failure> {

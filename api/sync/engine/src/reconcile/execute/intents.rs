@@ -11,7 +11,7 @@ use crate::state::records::PlannedDownload;
 
 impl Executor<'_> {
     /// Makes the intents durable. They stay open until [`Self::close_intents`].
-    pub(super) async fn store_intents(&mut self, intents: Vec<Intent>) -> Result<(), Failure> {
+    pub(crate) async fn store_intents(&mut self, intents: Vec<Intent>) -> Result<(), Failure> {
         if intents.is_empty() {
             return Ok(());
         }
@@ -21,13 +21,13 @@ impl Executor<'_> {
     }
 
     /// Replaces the latest batch of intents with the next write.
-    pub(super) fn revise_intents(&mut self, intents: Vec<Intent>) {
+    pub(crate) fn revise_intents(&mut self, intents: Vec<Intent>) {
         let now = self.engine.world.wall().millis();
         self.edits.extend(self.intent_keys.last().map(|key| Edit::intents(*key, now, intents)));
     }
 
     /// Call it once the edits hold all results.
-    pub(super) fn close_intents(&mut self) {
+    pub(crate) fn close_intents(&mut self) {
         self.edits.extend(self.intent_keys.drain(..).map(Edit::close_intents));
     }
 
@@ -37,12 +37,12 @@ impl Executor<'_> {
     }
 
     /// Returns the inode of the local folder that is created at this path on the server.
-    pub(super) fn folder_inode(&self, path: &str) -> Inode {
+    pub(crate) fn folder_inode(&self, path: &str) -> Inode {
         let scanned = || self.round.scan.tree.get(path).map(Local::inode);
         self.new_folders.get(path).copied().or_else(scanned).unwrap_or_default()
     }
 
-    pub(super) fn remote_intent(&self, step: &Step) -> Option<Intent> {
+    pub(crate) fn remote_intent(&self, step: &Step) -> Option<Intent> {
         let (path, parent_id) = (step.path().to_owned(), self.parent_id(step.path()));
         Some(Intent::Remote(match step {
             Step::MakeRemoteFolder { .. } => {
@@ -57,7 +57,7 @@ impl Executor<'_> {
         }))
     }
 
-    pub(super) fn local_place(&self, path: &str) -> LocalPlace {
+    pub(crate) fn local_place(&self, path: &str) -> LocalPlace {
         let (folder, name) = split(path);
         let synced = || self.round.trees.base.get(folder).map(|base| base.id().to_owned());
         let name_on_disk = self.round.scan.spellings.get(path).map_or(name, |it| it).to_owned();
@@ -66,7 +66,7 @@ impl Executor<'_> {
     }
 
     /// Returns the intents of the local steps, except for moves.
-    pub(super) fn local_intents<'s>(
+    pub(crate) fn local_intents<'s>(
         &self,
         steps: impl IntoIterator<Item = &'s Step>,
     ) -> Vec<Intent> {

@@ -3,6 +3,17 @@
 //! Steps go in runs: on local names, on the server's tree, and content. Each run ends before the
 //! next begins, except that slow transfers continue in the background.
 
+pub(crate) mod declare;
+pub(crate) mod deletions;
+pub(crate) mod failures;
+pub(crate) mod folder_times;
+pub(crate) mod intents;
+pub(crate) mod moves;
+pub(crate) mod running;
+pub(crate) mod server_steps;
+pub(crate) mod summaries;
+pub(crate) mod transfers;
+
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
@@ -19,11 +30,9 @@ use crate::failure::{Cause, Exit, Failure};
 use crate::local::disk::{self, Kind};
 use crate::local::scan::template_name;
 use crate::local::trash::Trash;
-use crate::reconcile::deletions;
+use crate::reconcile::execute::running::RunningTransfers;
+use crate::reconcile::observe::round::Round;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::round::Round;
-use crate::reconcile::running::RunningTransfers;
-use crate::reconcile::{declare, server_steps, summaries};
 use crate::remote::feed::Feed;
 use crate::state::trash_index::{self, TrashedFile};
 use crate::state::{Edit, State};
@@ -32,24 +41,24 @@ use crate::transfer::engine::{Engine, StepItem, TransferError};
 
 /// The result of executing a plan.
 #[derive(Debug, Default)]
-pub(super) struct Done {
+pub(crate) struct Done {
     /// Paths that this run does not retry, each with the server's rejection if there was one.
-    pub(super) failed: Vec<(String, Option<Failure>)>,
-    pub(super) problems: Vec<Failure>,
+    pub(crate) failed: Vec<(String, Option<Failure>)>,
+    pub(crate) problems: Vec<Failure>,
     /// Paths that changed concurrently. The next round plans them again.
-    pub(super) raced: Vec<(String, Failure)>,
+    pub(crate) raced: Vec<(String, Failure)>,
     /// Local folders that were not deleted, because something is left in them.
-    pub(super) kept_folders: BTreeSet<String>,
+    pub(crate) kept_folders: BTreeSet<String>,
     /// An error occurred that all other steps would hit too.
-    pub(super) stopped: bool,
+    pub(crate) stopped: bool,
     /// The paths of refused changes, with the reasons.
-    pub(super) refusals: BTreeMap<String, String>,
+    pub(crate) refusals: BTreeMap<String, String>,
     /// How many files went to the local trash, by its folder.
-    pub(super) trashed: BTreeMap<PathBuf, usize>,
+    pub(crate) trashed: BTreeMap<PathBuf, usize>,
 }
 
 impl Done {
-    pub(super) fn fail(&mut self, path: &str, error: TransferError) {
+    pub(crate) fn fail(&mut self, path: &str, error: TransferError) {
         let (raced, is_refusal) = (error.is_race(), error.is_refusal());
         self.stopped |= error.ends_the_run();
         let failure = error.of(path);
@@ -64,7 +73,7 @@ impl Done {
     }
 
     /// Records a failed transfer, or a local change that did not reach the server.
-    pub(super) fn fail_step(&mut self, step: &Step, error: TransferError) {
+    pub(crate) fn fail_step(&mut self, step: &Step, error: TransferError) {
         let path = step.path();
         if matches!(step, Step::Download { .. }) {
             // The user has moved or deleted its folder.
@@ -98,32 +107,32 @@ impl Done {
     }
 }
 
-pub(super) struct Executor<'a> {
-    pub(super) engine: &'a Engine,
-    pub(super) pair: &'a Pair,
-    pub(super) state: Arc<State>,
-    pub(super) feed: &'a mut Feed,
-    pub(super) round: Round,
+pub(crate) struct Executor<'a> {
+    pub(crate) engine: &'a Engine,
+    pub(crate) pair: &'a Pair,
+    pub(crate) state: Arc<State>,
+    pub(crate) feed: &'a mut Feed,
+    pub(crate) round: Round,
     /// Changes to the state that are not stored yet.
-    pub(super) edits: Vec<Edit>,
-    pub(super) transfers: &'a mut RunningTransfers,
+    pub(crate) edits: Vec<Edit>,
+    pub(crate) transfers: &'a mut RunningTransfers,
     /// The batches of intents whose results are not in the base yet.
-    pub(super) intent_keys: Vec<u64>,
+    pub(crate) intent_keys: Vec<u64>,
     /// The inodes of the folders that a pass of moves creates, by their final paths.
-    pub(super) new_folders: BTreeMap<String, Inode>,
+    pub(crate) new_folders: BTreeMap<String, Inode>,
     /// Both paths of each rename to a conflict copy that failed.
     missed: BTreeSet<String>,
     trash: Trash,
     /// What the index of the trash still lacks.
     unindexed: Vec<TrashedFile>,
-    pub(super) done: Done,
+    pub(crate) done: Done,
 }
 
 /// A plan whose transfers are in the queue, while the next slice is planned.
-pub(super) struct QueuedPlan {
-    pub(super) round: Round,
-    pub(super) steps: Vec<Step>,
-    pub(super) done: Done,
+pub(crate) struct QueuedPlan {
+    pub(crate) round: Round,
+    pub(crate) steps: Vec<Step>,
+    pub(crate) done: Done,
 }
 
 /// Consecutive steps of one category are executed together.
@@ -162,7 +171,7 @@ fn split_folders(steps: &[Step]) -> (&[Step], &[Step]) {
 }
 
 /// Returns whether no step has to wait for the end of a transfer.
-pub(super) fn can_queue(steps: &[Step]) -> bool {
+pub(crate) fn can_queue(steps: &[Step]) -> bool {
     split_folders(steps).1.iter().all(|step| category(step) == Category::Content)
 }
 
@@ -187,7 +196,7 @@ fn names_changed(step: &Step) -> Vec<&str> {
 }
 
 impl<'a> Executor<'a> {
-    pub(super) fn new(
+    pub(crate) fn new(
         engine: &'a Engine,
         pair: &'a Pair,
         state: &Arc<State>,
@@ -216,7 +225,7 @@ impl<'a> Executor<'a> {
     }
 
     /// Executes all steps. A failure stops the others only if they would fail the same way.
-    pub(super) async fn run(mut self, steps: &[Step]) -> Result<Done, Failure> {
+    pub(crate) async fn run(mut self, steps: &[Step]) -> Result<Done, Failure> {
         self.declare_drafts().await?;
         let continues = |a, b| a == b || (a, b) == (Category::NewFolder, Category::Content);
         for run in steps.chunk_by(|a, b| continues(category(a), category(b))) {
@@ -262,7 +271,7 @@ impl<'a> Executor<'a> {
     }
 
     /// Starts steps that [`can_queue`] accepts. The plan must be completed also after a failure.
-    pub(super) async fn queue(mut self, steps: Vec<Step>) -> (QueuedPlan, Result<(), Failure>) {
+    pub(crate) async fn queue(mut self, steps: Vec<Step>) -> (QueuedPlan, Result<(), Failure>) {
         let (folders, rest) = split_folders(&steps);
         let mut started = self.declare_drafts().await;
         if started.is_ok() {
@@ -274,7 +283,7 @@ impl<'a> Executor<'a> {
     }
 
     /// Waits for the transfers of a queued plan. The `next` folders belong to the next plan.
-    pub(super) async fn complete(
+    pub(crate) async fn complete(
         mut self,
         steps: &[Step],
         next: &BTreeSet<String>,
@@ -315,27 +324,27 @@ impl<'a> Executor<'a> {
         Ok(self.done)
     }
 
-    pub(super) async fn write(&mut self) -> Result<(), Failure> {
+    pub(crate) async fn write(&mut self) -> Result<(), Failure> {
         trash_index::add(&self.trash, &std::mem::take(&mut self.unindexed));
         self.stage();
         self.transfers.write().await
     }
 
     /// Adds the edits to the next write of the transfers.
-    pub(super) fn stage(&mut self) {
+    pub(crate) fn stage(&mut self) {
         self.transfers.edits.append(&mut self.edits);
         self.transfers.edits.extend(self.feed.take_edits());
     }
 
     /// Records the local folders whose entries a step changes, for a later fsync.
-    pub(super) fn touch(&mut self, step: &Step) {
+    pub(crate) fn touch(&mut self, step: &Step) {
         for path in names_changed(step) {
             let folder = self.disk(path).parent().map(PathBuf::from);
             self.transfers.touched.extend(folder);
         }
     }
 
-    pub(super) async fn on_server(&mut self, steps: &[Step]) -> Result<(), Failure> {
+    pub(crate) async fn on_server(&mut self, steps: &[Step]) -> Result<(), Failure> {
         for batch in steps.chunks(BATCH_ITEMS_MAX) {
             for (step, result) in batch.iter().zip(server_steps::send(self, batch).await?) {
                 let path = step.path().to_owned();
@@ -368,14 +377,14 @@ impl<'a> Executor<'a> {
     }
 
     /// Moves a file to the local trash.
-    pub(super) fn discard(&mut self, path: &str) -> io::Result<()> {
+    pub(crate) fn discard(&mut self, path: &str) -> io::Result<()> {
         let folder = self.trash.put(&self.disk(path), path)?;
         *self.done.trashed.entry(folder.to_owned()).or_default() += 1;
         Ok(())
     }
 
     /// Moves a file to the local trash unless it has changed. Returns whether it is gone.
-    pub(super) fn remove_file(&mut self, path: &str) -> io::Result<bool> {
+    pub(crate) fn remove_file(&mut self, path: &str) -> io::Result<bool> {
         let Some(seen) = self.round.scan.seen.get(path) else { return Ok(false) };
         let chunks = || self.state.chunks(path).ok().flatten().unwrap_or_default();
         let disk = self.disk(path);
@@ -418,7 +427,7 @@ impl<'a> Executor<'a> {
     }
 
     /// The id of the folder that `path` is in on the server; `None` if it could not be created.
-    pub(super) fn above(&self, path: &str) -> Option<String> {
+    pub(crate) fn above(&self, path: &str) -> Option<String> {
         match path.rsplit_once('/') {
             Some((folder, _)) => self.round.folder_id(folder).map(str::to_owned),
             None => Some(self.pair.folder_id.clone().unwrap_or_else(|| ROOT.to_owned())),
@@ -429,21 +438,21 @@ impl<'a> Executor<'a> {
         matches!(self.round.trees.remote.get(path), Some(Remote::File(_)))
     }
 
-    pub(super) fn disk(&self, path: &str) -> PathBuf {
+    pub(crate) fn disk(&self, path: &str) -> PathBuf {
         self.round.disk(self.pair, path)
     }
 
-    pub(super) fn fail(&mut self, path: &str, error: TransferError) {
+    pub(crate) fn fail(&mut self, path: &str, error: TransferError) {
         self.done.fail(path, error);
     }
 
-    pub(super) fn fail_here(&mut self, doing: &'static str, path: &str, source: std::io::Error) {
+    pub(crate) fn fail_here(&mut self, doing: &'static str, path: &str, source: std::io::Error) {
         self.fail(path, TransferError::File { doing, path: path.to_owned(), source });
     }
 
     /// Performs steps on local names.
-    pub(super) async fn perform_all(&mut self, steps: &[Step]) -> Result<(), Failure> {
-        super::folder_times::record_new_folders(&self.state, steps)?;
+    pub(crate) async fn perform_all(&mut self, steps: &[Step]) -> Result<(), Failure> {
+        folder_times::record_new_folders(&self.state, steps)?;
         self.store_intents(self.local_intents(steps)).await?;
         steps.iter().for_each(|step| self.perform(step));
         self.close_intents();

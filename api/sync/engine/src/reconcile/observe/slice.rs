@@ -3,29 +3,28 @@
 
 use std::collections::BTreeSet;
 
-use api_sync_core::{Base, Local, Remote, Trees, split};
+use api_sync_core::{Base, Local, Remote, Trees, chain, split};
 
 use crate::local::disk::Kind;
 use crate::local::index::Index;
 use crate::local::scan::Scan;
-use crate::reconcile::folders::FolderReader;
+use crate::reconcile::observe::folders::FolderReader;
 use crate::state::StateError;
 use crate::state::view::View;
-use api_sync_core::chain;
 
 #[derive(Default)]
-pub(super) struct Slice {
+pub(crate) struct Slice {
     /// The folders whose children are included.
-    pub(super) folders: BTreeSet<String>,
-    pub(super) scan: Scan,
+    pub(crate) folders: BTreeSet<String>,
+    pub(crate) scan: Scan,
     /// The local tree is in `scan`.
-    pub(super) trees: Trees,
+    pub(crate) trees: Trees,
 }
 
 impl Slice {
     /// Adds the children of a folder; parents come first. Returns false, without adding them, if
     /// the trees disagree on a folder on the way there whose siblings are not included.
-    pub(super) fn add(
+    pub(crate) fn add(
         &mut self,
         reader: &FolderReader,
         index: &Index,
@@ -65,19 +64,19 @@ impl Slice {
     }
 
     /// Returns whether a synced item is no longer at its local path.
-    pub(super) fn has_departures(&self) -> bool {
+    pub(crate) fn has_departures(&self) -> bool {
         let local = |path| self.scan.tree.get(path).map(Local::inode);
         self.trees.base.iter().any(|(path, was)| local(path) != Some(was.inode()))
     }
 
     /// Returns whether a local item is not synced at its path.
-    pub(super) fn has_arrivals(&self) -> bool {
+    pub(crate) fn has_arrivals(&self) -> bool {
         self.scan.tree.keys().any(|path| !self.trees.base.contains_key(path))
     }
 
     /// Counts the synced files outside the slice, as far as the deletion guard needs them. They
     /// all exist locally, because the first slice has every folder that lost an item.
-    pub(super) fn count_omitted(&mut self, view: &View) -> Result<(), StateError> {
+    pub(crate) fn count_omitted(&mut self, view: &View) -> Result<(), StateError> {
         let is_lost = |(path, was): &(&String, &Base)| {
             self.scan.tree.get(*path).is_none_or(|now| now.is_folder() != was.is_folder())
         };

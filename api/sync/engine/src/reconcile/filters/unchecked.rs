@@ -49,7 +49,7 @@ pub(crate) fn follow(filters: &mut Filters, view: &View, pair: &Pair) -> Result<
 /// Ends the exclusion of each unchecked folder that the server no longer has, once the user makes a
 /// new item with its name. Until then, a folder that is restored stays unchecked. Returns the edits
 /// that keep the new item from continuing the old one.
-pub(super) fn release(
+pub(crate) fn release(
     filters: &mut Filters,
     view: &View,
     pair: &Pair,
@@ -83,7 +83,7 @@ pub(super) fn release(
 }
 
 /// Lists the local items at the paths of unchecked folders, unless the user has ignored them.
-pub(super) fn local_items(filters: &Filters, pair: &Pair) -> Vec<SkippedItem> {
+pub(crate) fn local_items(filters: &Filters, pair: &Pair) -> Vec<SkippedItem> {
     let mut found = Vec::new();
     for folder in filters.unchecked.iter().filter(|it| !it.needs_eviction && !it.is_ignored) {
         for path in folder.former.iter().chain([&folder.path]) {

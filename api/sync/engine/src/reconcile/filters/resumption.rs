@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use api_sync_core::{Base, is_within, join, split};
+use api_sync_core::{Base, chain, is_within, join, split};
 use node_base::NamePolicy;
 
 use crate::failure::Failure;
@@ -12,7 +12,6 @@ use crate::local::disk::Kind;
 use crate::local::filter::is_wastebasket;
 use crate::local::scan;
 use crate::state::{State, StateError};
-use api_sync_core::chain;
 
 /// Returns the base paths of the items that are nowhere in the folder, nor in one beside it.
 pub(crate) fn missing(

@@ -10,8 +10,8 @@ use api_types::v1::sync::{ApplyChange, ApplyResult, ApplyStatus, ApplyType};
 use api_types::v1::{Item, ItemType};
 
 use crate::failure::Failure;
-use crate::reconcile::declare;
 use crate::reconcile::execute::Executor;
+use crate::reconcile::execute::declare;
 use crate::transfer::engine::TransferError;
 
 /// The item as it is after the step, where the server shows it.
@@ -19,7 +19,7 @@ type StepResult = Result<Option<Item>, TransferError>;
 
 /// Sends one batch and returns each step's result. Moves that lost a name must not share a batch
 /// with other steps.
-pub(super) async fn send(
+pub(crate) async fn send(
     executor: &mut Executor<'_>,
     steps: &[Step],
 ) -> Result<Vec<StepResult>, Failure> {

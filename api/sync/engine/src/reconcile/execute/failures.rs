@@ -9,7 +9,7 @@ use node_world::Instant;
 
 use crate::failure::{Exit, Failure};
 use crate::reconcile::execute::Done;
-use crate::reconcile::running::RunningTransfers;
+use crate::reconcile::execute::running::RunningTransfers;
 use crate::reconcile::sync::{CONTENT_PASSES_MAX, Run};
 use crate::transfer::engine::{Engine, TransferError};
 
@@ -18,7 +18,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(30);
 
 /// The failures of transfers that outlived their round.
 #[derive(Default)]
-pub(super) struct BackgroundFailures {
+pub(crate) struct BackgroundFailures {
     /// They lost a race once.
     raced: BTreeSet<Step>,
     /// Each with whether the server refused it, and when it failed.
@@ -26,14 +26,14 @@ pub(super) struct BackgroundFailures {
 }
 
 impl BackgroundFailures {
-    pub(super) fn contains(&self, step: &Step) -> bool {
+    pub(crate) fn contains(&self, step: &Step) -> bool {
         self.failed.contains_key(step)
     }
 }
 
 impl RunningTransfers {
     /// Takes note of the transfers that have failed since the last plan.
-    pub(super) fn note_failures(&mut self) {
+    pub(crate) fn note_failures(&mut self) {
         let Self { engine, failed, earlier_failures: earlier, .. } = self;
         let now = engine.world.now();
         earlier.failed.retain(|_, (.., at)| now.since(*at) < RETRY_AFTER);
@@ -50,7 +50,7 @@ impl RunningTransfers {
 
 impl Run<'_> {
     /// Reports the steps that wait because they failed in an earlier round.
-    pub(super) fn recall_failures(&mut self, withheld: &[Step]) {
+    pub(crate) fn recall_failures(&mut self, withheld: &[Step]) {
         for step in withheld {
             let background = self.transfers.earlier_failures.failed.get(step);
             let background = background.map(|it| (&it.0, it.1, is_lasting(self.engine, step)));
@@ -69,7 +69,7 @@ impl Run<'_> {
     }
 
     /// Records the result of a plan. Returns whether the round has to stop.
-    pub(super) fn record(&mut self, steps: &[Step], done: Done) -> bool {
+    pub(crate) fn record(&mut self, steps: &[Step], done: Done) -> bool {
         let Self { engine, attempts, outcome, .. } = self;
         let rejections = done.failed.iter().filter_map(|(path, it)| Some((&**path, it.as_ref()?)));
         let rejections = BTreeMap::from_iter(rejections);
@@ -98,7 +98,7 @@ impl Run<'_> {
     }
 
     /// Records a failed step of a pass of moves. `owners` are the items that needed it.
-    pub(super) fn record_move(&mut self, step: &Step, owners: &[String], error: TransferError) {
+    pub(crate) fn record_move(&mut self, step: &Step, owners: &[String], error: TransferError) {
         // The failure of a folder is reported, and covers what was to go into it.
         let is_race = error.is_race();
         if matches!(error, TransferError::NoFolder(_))

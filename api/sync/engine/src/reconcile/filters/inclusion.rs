@@ -19,14 +19,14 @@ use crate::state::{Edit, State, StateError};
 
 /// Returns the paths of the excluded items that the user has moved to another place in this synced
 /// folder or one beside it, where they are not synced yet, and of the folders above them.
-pub(super) fn taken_out(state: &State, root: &Path) -> Result<BTreeSet<String>, StateError> {
+pub(crate) fn taken_out(state: &State, root: &Path) -> Result<BTreeSet<String>, StateError> {
     let (host, mut absent) = (&state.host, state.view()?.excluded_where(|_| true)?);
     absent.retain(|path, _| host.inode_and_mtime(&root.join(path)).is_none());
     find_absent(state, root, absent, &BTreeSet::new())
 }
 
 /// The same for the given entries. The `leaving` inodes are only synced under their old paths.
-pub(super) fn find_absent(
+pub(crate) fn find_absent(
     state: &State,
     root: &Path,
     mut absent: BTreeMap<String, Base>,
@@ -56,7 +56,7 @@ pub(super) fn find_absent(
 }
 
 /// `top` is the item's path in the tree, and `disk` on the disk.
-pub(super) fn edits(
+pub(crate) fn edits(
     state: &State,
     top: &str,
     disk: PathBuf,
@@ -67,7 +67,7 @@ pub(super) fn edits(
 }
 
 /// Returns the edits that add those of the entries to the base that are on the disk, or `taken`.
-pub(super) fn present(
+pub(crate) fn present(
     host: &Host,
     top: &str,
     disk: PathBuf,

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_sync_core::{Base, Inode, Step, Trees, join, rename, split};
+use api_sync_core::{Base, Inode, Step, Trees, chain, join, rename, split};
 use node_base::Name;
 
 use crate::failure::{Cause, Failure, SkipCause};
@@ -11,17 +11,16 @@ use crate::folder::actions;
 use crate::local::disk::Kind;
 use crate::local::filter::{Selection, normalised};
 use crate::local::scan::SkippedItem;
+use crate::reconcile::filters::unchecked::{literal_path, pattern_for};
+use crate::reconcile::observe::round::Round;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::round::Round;
-use crate::reconcile::unchecked::{literal_path, pattern_for};
 use crate::state::records::Filters;
 use crate::state::view::View;
 use crate::state::{Edit, State, StateError};
-use api_sync_core::chain;
 
 /// A local item that the filters leave out.
 #[derive(Clone, Copy)]
-pub(super) struct ExcludedItem {
+pub(crate) struct ExcludedItem {
     is_folder: bool,
     /// The user has chosen to keep it local.
     is_decided: bool,
@@ -68,7 +67,7 @@ fn cause(is_decided: bool) -> SkipCause {
 }
 
 /// Takes the patterns that sync once generated for single items out of the user's list.
-pub(super) fn adopt_generated(
+pub(crate) fn adopt_generated(
     filters: &mut Filters,
     view: &View,
     pair: &Pair,
@@ -104,7 +103,7 @@ fn cannot_sync(pair: &Pair, path: &str) -> bool {
 
 /// Drops the items that `patterns` cover again, and the undecided ones that only the server has.
 /// Any other missing item may be in the middle of a save. Lists those that either side has.
-pub(super) fn review(
+pub(crate) fn review(
     kept: &mut BTreeMap<String, bool>,
     patterns: &Selection,
     view: &View,
@@ -136,7 +135,7 @@ pub(super) fn review(
 }
 
 /// Keeps the items local that these steps take out of the reach of their patterns.
-pub(super) fn follow_moves(state: &State, round: &Round, steps: &[Step]) -> Result<(), StateError> {
+pub(crate) fn follow_moves(state: &State, round: &Round, steps: &[Step]) -> Result<(), StateError> {
     let mut excluded = excluded_items(round);
     for step in steps {
         if let Step::MoveLocal { from, to, .. } | Step::KeepBeside { from, to } = step {
@@ -147,7 +146,7 @@ pub(super) fn follow_moves(state: &State, round: &Round, steps: &[Step]) -> Resu
 }
 
 /// Returns the kept items whose folders the user has moved. `source` resolves a path of the base.
-pub(super) fn find_carried<'t, 's>(
+pub(crate) fn find_carried<'t, 's>(
     trees: &'t Trees,
     source: impl Fn(&'t str) -> (&'s Round, &'t str),
 ) -> ExcludedItems {
@@ -171,7 +170,7 @@ pub(super) fn find_carried<'t, 's>(
 }
 
 /// Returns whether the user has moved kept items, so that the trees are outdated.
-pub(super) fn follow_local_moves(state: &State, round: &Round) -> Result<bool, StateError> {
+pub(crate) fn follow_local_moves(state: &State, round: &Round) -> Result<bool, StateError> {
     add(state, round, find_carried(&round.trees, |path| (round, path)))
 }
 
@@ -179,7 +178,7 @@ fn is_taken(selection: &Selection, path: &str, is_folder: bool) -> bool {
     selection.takes(path, is_folder) && selection.takes_folder(split(path).0)
 }
 
-pub(super) fn excluded_items(Round { scan, selection, .. }: &Round) -> ExcludedItems {
+pub(crate) fn excluded_items(Round { scan, selection, .. }: &Round) -> ExcludedItems {
     let all = scan.excluded.iter().map(|it| {
         let is_decided = selection.kept.get(&it.path) == Some(&true);
         (
@@ -191,7 +190,7 @@ pub(super) fn excluded_items(Round { scan, selection, .. }: &Round) -> ExcludedI
 }
 
 /// Keeps those of the items that no filter covers. Returns whether it added any.
-pub(super) fn add(
+pub(crate) fn add(
     state: &State,
     round: &Round,
     mut items: ExcludedItems,

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use api_client::{CallError, Lookup};
 use api_language::message;
-use api_sync_core::{Base, Remote, RemoteFile, join, split};
+use api_sync_core::{Base, Remote, RemoteFile, chain, is_edited, join, split};
 use api_types::v1::Item;
 use api_types::v1::folders::FolderQuery;
 use node_base::{Duration, NamePolicy};
@@ -20,14 +20,12 @@ use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns, folder_path, normalised};
 use crate::local::ignore_files::{self, IgnoreFiles, RemoteIgnoreFile};
 use crate::local::scan;
+use crate::reconcile::observe::round::Round;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::round::Round;
 use crate::state::records::Filters;
 use crate::state::view::{Reader, View};
 use crate::state::{Edit, State, StateError};
 use crate::transfer::engine::Engine;
-use api_sync_core::chain;
-use api_sync_core::is_edited;
 
 /// How long a file that ignores less must stay the same. An editor empties it before it writes.
 const SETTLE_TIME: Duration = Duration::from_millis(500);
@@ -57,7 +55,7 @@ fn may_ignore_less((text, others): &Texts, old: (&Option<String>, &IgnoreFiles))
 }
 
 /// Puts the ignore files on the disk into effect. Returns the text of the root's.
-pub(super) async fn refresh(
+pub(crate) async fn refresh(
     engine: &Engine,
     pair: &Pair,
     state: &Arc<State>,
@@ -161,7 +159,7 @@ async fn adopt(
 
 /// Looks for ignore files above the local items of a slice, before any step is planned for them.
 /// Returns whether the trees are outdated.
-pub(super) async fn discover(
+pub(crate) async fn discover(
     engine: &Engine,
     pair: &Pair,
     state: &Arc<State>,
@@ -232,7 +230,7 @@ fn find_unsynced(
 }
 
 /// See [`api_sync_core::Facts::unread_ignore_files`].
-pub(super) fn unread(
+pub(crate) fn unread(
     pair: &Pair,
     state: &Reader<'_>,
     folders: &BTreeSet<&str>,

@@ -1,6 +1,12 @@
 //! The filters of a pass: the remembered ones, changed by the run's flags, with selected folders
 //! followed to where they are now.
 
+pub(crate) mod ignore_file;
+pub(crate) mod inclusion;
+pub mod kept;
+pub(crate) mod resumption;
+pub(crate) mod unchecked;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -15,23 +21,22 @@ use crate::local::filter_backup::{FilterBackup, FilterLists};
 use crate::local::index::Index;
 use crate::local::scan::SkippedItem;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::{ignore_file, kept, unchecked};
 use crate::state::records::{Filters, SelectedFolder};
 use crate::state::view::View;
 use crate::state::{Edit, State, StateError};
 use crate::transfer::engine::Engine;
 
-pub(super) struct ActiveFilters {
+pub(crate) struct ActiveFilters {
     stored: Filters,
     current: Filters,
     backup: Box<FilterBackup>,
-    pub(super) selection: Selection,
+    pub(crate) selection: Selection,
     /// What is wrong with the ignore file, and the local items that are kept or unchecked.
-    pub(super) warnings: Vec<SkippedItem>,
+    pub(crate) warnings: Vec<SkippedItem>,
     /// The other synced folders to which shared items are left, by the items' paths on the server.
-    pub(super) elsewhere: BTreeMap<String, PathBuf>,
+    pub(crate) elsewhere: BTreeMap<String, PathBuf>,
     /// Those of the paths that were not left out before.
-    pub(super) newly_elsewhere: Vec<String>,
+    pub(crate) newly_elsewhere: Vec<String>,
     /// The inodes of the selected folders.
     inodes: Vec<Inode>,
     /// Everything that the selection is made from.
@@ -39,7 +44,7 @@ pub(super) struct ActiveFilters {
 }
 
 impl ActiveFilters {
-    pub(super) async fn load(
+    pub(crate) async fn load(
         engine: &Engine,
         pair: &Pair,
         state: &Arc<State>,
@@ -118,13 +123,13 @@ impl ActiveFilters {
 
     /// Returns a digest of the settings that decide whether the trees agree in a folder. The
     /// built-in excludes depend on the release.
-    pub(super) fn digest(&self, keeps_marks: bool) -> String {
+    pub(crate) fn digest(&self, keeps_marks: bool) -> String {
         let settings = format!("{} {keeps_marks} {}", env!("CARGO_PKG_VERSION"), self.sources);
         sha256(settings.as_bytes()).to_string()
     }
 
     /// Selects the local paths that selected folders were renamed to. Returns true if any were.
-    pub(super) fn follow(&mut self, excluded: &BTreeMap<Inode, String>) -> bool {
+    pub(crate) fn follow(&mut self, excluded: &BTreeMap<Inode, String>) -> bool {
         let mut has_changed = false;
         for (inode, path) in excluded {
             if self.inodes.iter().any(|selected| selected.may_be(*inode)) {
@@ -151,7 +156,7 @@ impl ActiveFilters {
     }
 
     /// Stores the filters, unless a newly selected folder exists on neither side.
-    pub(super) fn remember(&self, state: &State, index: &Index) -> Result<(), Failure> {
+    pub(crate) fn remember(&self, state: &State, index: &Index) -> Result<(), Failure> {
         for folder in self.current.select.iter().filter(|folder| folder.id.is_none()) {
             let is_known = self.stored.select.iter().any(|old| old.given == folder.given);
             if !is_known && !index.folders().any(|path| normalised(path) == folder.path) {

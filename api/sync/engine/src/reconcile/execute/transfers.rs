@@ -11,9 +11,9 @@ use crate::failure::{Cause, Failure};
 use crate::local::filter::IGNORE_FILE;
 use crate::local::ignore_files;
 use crate::local::index::CONFLICT_MARK;
-use crate::reconcile::declare;
 use crate::reconcile::execute::Executor;
-use crate::reconcile::running::{JobContext, lasting};
+use crate::reconcile::execute::declare;
+use crate::reconcile::execute::running::{JobContext, lasting};
 use crate::state::Edit;
 use crate::transfer::batch_download;
 use crate::transfer::chunking::SMALL_MAX;
@@ -22,7 +22,7 @@ use crate::transfer::jobs::{self, Batch, Job};
 use crate::transfer::upload::{Destination, Small, Source, fits_batch};
 
 /// Adds the transfers of a plan to the run's progress.
-pub(super) fn announce(engine: &Engine, steps: &[Step]) {
+pub(crate) fn announce(engine: &Engine, steps: &[Step]) {
     let files = steps.iter().filter(|step| is_transfer(step)).count();
     engine.count_planned(files as u64, steps.iter().map(volume).sum());
 }
@@ -32,7 +32,7 @@ fn is_transfer(step: &Step) -> bool {
 }
 
 /// The bytes that a step transfers.
-pub(super) fn volume(step: &Step) -> u64 {
+pub(crate) fn volume(step: &Step) -> u64 {
     match step {
         Step::Download { size, .. } => *size,
         Step::Upload { stamp, .. } => stamp.size,
@@ -49,7 +49,7 @@ fn is_oversized_ignore_file(step: &Step) -> bool {
 
 impl Executor<'_> {
     /// Creates `folders`, and performs the transfers and the steps that only change the base.
-    pub(super) async fn content(
+    pub(crate) async fn content(
         &mut self,
         folders: &[Step],
         steps: &[Step],
@@ -64,7 +64,7 @@ impl Executor<'_> {
     }
 
     /// Creates the folders and queues the transfers. After a failure, those that wait are dropped.
-    pub(super) async fn start(&mut self, folders: &[Step], steps: &[Step]) -> Result<(), Failure> {
+    pub(crate) async fn start(&mut self, folders: &[Step], steps: &[Step]) -> Result<(), Failure> {
         let started = self.queue_all(folders, steps).await;
         if started.is_err() || self.done.stopped {
             self.transfers.drop_waiting();

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use api_sync_core::{Base, Deferred, Trees, fingerprint, select, split};
+use api_sync_core::{Base, Deferred, Trees, chain, fingerprint, select, split};
 
 use crate::failure::{Cause, Failure};
 use crate::local::editors::OpenDocuments;
@@ -11,11 +11,10 @@ use crate::local::index::{Index, Listing};
 use crate::local::scan::Scan;
 use crate::local::{races, search};
 use crate::reconcile::filters::ActiveFilters;
-use crate::reconcile::folders::FolderReader;
-use crate::reconcile::slice::Slice;
+use crate::reconcile::observe::folders::FolderReader;
+use crate::reconcile::observe::slice::Slice;
 use crate::state::changes::Summary;
 use crate::state::{Edit, StateError};
-use api_sync_core::chain;
 
 /// How often a pass scans before it gives up on folders that keep moving.
 const SCANS_MAX: usize = 5;
@@ -27,23 +26,23 @@ const IMPORT_LATER_DIVISOR: usize = 3;
 const IMPORT_FOLDERS_DIVISOR: usize = 256;
 
 /// The comparison of one pass.
-pub(super) struct Comparison {
-    pub(super) reader: FolderReader,
-    pub(super) index: Index,
-    pub(super) open: OpenDocuments,
-    pub(super) keeps_marks: bool,
-    pub(super) slice_entries: usize,
+pub(crate) struct Comparison {
+    pub(crate) reader: FolderReader,
+    pub(crate) index: Index,
+    pub(crate) open: OpenDocuments,
+    pub(crate) keeps_marks: bool,
+    pub(crate) slice_entries: usize,
     /// The folders of the slices after the first.
-    pub(super) later: VecDeque<Deferred>,
+    pub(crate) later: VecDeque<Deferred>,
     /// The transfers of a slice can run while the next one is loaded.
-    pub(super) may_import: bool,
+    pub(crate) may_import: bool,
     /// In an import, the folders that have been found and not yet read. Nothing was synced before
     /// it, so nothing can have been moved or deleted, and no slice depends on a later one.
-    pub(super) unread: Option<BTreeSet<String>>,
+    pub(crate) unread: Option<BTreeSet<String>>,
     /// Some of them were left to the next pass.
-    pub(super) has_skipped_folders: bool,
+    pub(crate) has_skipped_folders: bool,
     /// Items that came or went during the scan were left to the next pass.
-    pub(super) has_skipped_items: bool,
+    pub(crate) has_skipped_items: bool,
 }
 
 /// What one scan has read. Listings and trees are kept up to the size of a slice.
@@ -58,13 +57,13 @@ struct Cache {
     vanished: BTreeSet<String>,
 }
 
-pub(super) fn moving_too_fast() -> Failure {
+pub(crate) fn moving_too_fast() -> Failure {
     Cause::MovingTooFast.into()
 }
 
 impl Comparison {
     /// Scans, and returns the slice that has every move and deletion.
-    pub(super) fn first_slice(&mut self, filters: &ActiveFilters) -> Result<Slice, Failure> {
+    pub(crate) fn first_slice(&mut self, filters: &ActiveFilters) -> Result<Slice, Failure> {
         let mut slice = self.scan(filters)?;
         // What moves between two folders during a scan may be missed in both, or seen in both.
         if !slice.scan.is_stable
@@ -96,13 +95,13 @@ impl Comparison {
         Ok(slice)
     }
 
-    pub(super) fn has_more(&self) -> bool {
+    pub(crate) fn has_more(&self) -> bool {
         !self.later.is_empty() || self.unread.as_ref().is_some_and(|it| !it.is_empty())
     }
 
     /// Leaves the later folders that were never synced to another pass. Changes in the others need
     /// not wait for a large import.
-    pub(super) fn postpone_new_folders(&mut self) -> Result<(), StateError> {
+    pub(crate) fn postpone_new_folders(&mut self) -> Result<(), StateError> {
         let view = self.reader.state.view()?;
         self.later.retain(|it| matches!(view.summary(&it.folder), Ok(Some(_))));
         Ok(())
@@ -110,7 +109,7 @@ impl Comparison {
 
     /// Loads the next slice. A folder that has gained or lost items since the scan is left to the
     /// next pass, because they may have been moved.
-    pub(super) fn next_slice(&mut self) -> Result<Slice, Failure> {
+    pub(crate) fn next_slice(&mut self) -> Result<Slice, Failure> {
         let (mut slice, mut entries) = (self.import(self.slice_entries / IMPORT_LATER_DIVISOR)?, 0);
         while entries < self.slice_entries
             && let Some(next) = self.later.pop_front()

@@ -11,7 +11,7 @@ use crate::state::StateError;
 use crate::transfer::engine::TransferError;
 
 /// Returns the deletions that are still valid.
-pub(super) async fn confirmed(executor: &mut Executor<'_>, steps: &[Step]) -> Vec<Step> {
+pub(crate) async fn confirmed(executor: &mut Executor<'_>, steps: &[Step]) -> Vec<Step> {
     executor.transfers.begin_pull();
     let is_current = executor.feed.catch_up(&executor.engine.client, &executor.state).await.is_ok();
     let mut kept = Vec::with_capacity(steps.len());

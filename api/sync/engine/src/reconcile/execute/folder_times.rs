@@ -26,7 +26,7 @@ const UNDATED_MAX: usize = 20_000;
 const CORRECTION_MIN_MS: i64 = 60_000;
 
 /// Remembers the topmost folders that these steps create, so that a restart can still date them.
-pub(super) fn record_new_folders(state: &State, steps: &[Step]) -> Result<(), StateError> {
+pub(crate) fn record_new_folders(state: &State, steps: &[Step]) -> Result<(), StateError> {
     let new = steps.iter().filter(|step| matches!(step, Step::MakeLocalFolder { .. }));
     let mut undated = state.undated()?;
     let known = undated.len();
@@ -39,7 +39,7 @@ pub(super) fn record_new_folders(state: &State, steps: &[Step]) -> Result<(), St
 }
 
 /// Dates the new folders, unless downloads are left. Returns the edit that records that.
-pub(super) async fn apply(
+pub(crate) async fn apply(
     engine: &Engine,
     pair: &Pair,
     state: &Arc<State>,

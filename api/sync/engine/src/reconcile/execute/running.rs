@@ -17,9 +17,9 @@ use node_base::{Duration, Timestamp};
 use node_world::Instant;
 
 use crate::failure::{Cause, Failure};
-use crate::reconcile::failures::BackgroundFailures;
-use crate::reconcile::round::Round;
-use crate::reconcile::transfers::volume;
+use crate::reconcile::execute::failures::BackgroundFailures;
+use crate::reconcile::execute::transfers::volume;
+use crate::reconcile::observe::round::Round;
 use crate::state::{Edit, Node, State};
 use crate::transfer::engine::{Engine, StepItem, TransferError, WarningCause};
 use crate::transfer::jobs::{self, Job, Moved, Target};
@@ -41,16 +41,16 @@ const EXPRESS_BYTES_MAX: u64 = 32 << 20;
 const CANCEL_AFTER: Duration = Duration::from_millis(250);
 
 /// The path and base entry of a transferred file, and the change time of a download.
-pub(super) type CompletedFile = (String, BaseFile, Option<i64>);
+pub(crate) type CompletedFile = (String, BaseFile, Option<i64>);
 
 /// What is needed to record the results of a job.
-pub(super) struct JobContext {
-    pub(super) files: Vec<(Step, Target)>,
-    pub(super) intent_key: u64,
+pub(crate) struct JobContext {
+    pub(crate) files: Vec<(Step, Target)>,
+    pub(crate) intent_key: u64,
     /// When the scan ended.
-    pub(super) seen: Timestamp,
+    pub(crate) seen: Timestamp,
     /// The base entry for a job that transfers no content.
-    pub(super) on_success: Option<Edit>,
+    pub(crate) on_success: Option<Edit>,
 }
 
 struct RunningJob {
@@ -74,13 +74,13 @@ pub(crate) struct RunningTransfers {
     deadline: Option<Instant>,
     is_express: bool,
     /// Not yet written.
-    pub(super) edits: Vec<Edit>,
+    pub(crate) edits: Vec<Edit>,
     /// The local folders whose names must be durable before the edits are.
-    pub(super) touched: BTreeSet<PathBuf>,
+    pub(crate) touched: BTreeSet<PathBuf>,
     /// Recorded since the current plan began.
-    pub(super) completed: Vec<CompletedFile>,
-    pub(super) failed: Vec<(Step, TransferError)>,
-    pub(super) earlier_failures: BackgroundFailures,
+    pub(crate) completed: Vec<CompletedFile>,
+    pub(crate) failed: Vec<(Step, TransferError)>,
+    pub(crate) earlier_failures: BackgroundFailures,
     /// An upload was recorded since the last pull, so older pages of the feed may lack it.
     has_uploaded: bool,
     /// The ids of the new items on the server that were recorded since the last pull.
@@ -90,7 +90,7 @@ pub(crate) struct RunningTransfers {
 /// Returns the stamp to remember for a file that was scanned at `seen`. Where a file system counts
 /// in seconds, a new file can be written again and look the same. It gets a stamp that it cannot
 /// have, so that the next pass compares its content.
-pub(super) fn lasting(stamp: Stamp, seen: Timestamp) -> Stamp {
+pub(crate) fn lasting(stamp: Stamp, seen: Timestamp) -> Stamp {
     let is_coarse = stamp.modified.rem_euclid(1_000_000_000) == 0;
     let age_ms = seen.millis().saturating_sub(stamp.modified.div_euclid(1_000_000));
     let modified = stamp.modified + i64::from(is_coarse && (0..2_000).contains(&age_ms));
@@ -99,7 +99,7 @@ pub(super) fn lasting(stamp: Stamp, seen: Timestamp) -> Stamp {
 
 impl RunningTransfers {
     /// Every plan waits for its transfers.
-    pub(super) fn in_foreground(engine: Engine, state: &Arc<State>) -> Self {
+    pub(crate) fn in_foreground(engine: Engine, state: &Arc<State>) -> Self {
         Self {
             queue: Queue::new(engine.world.clone()),
             engine,
@@ -129,53 +129,53 @@ impl RunningTransfers {
         self.jobs.is_empty()
     }
 
-    pub(super) fn is_in_foreground(&self) -> bool {
+    pub(crate) fn is_in_foreground(&self) -> bool {
         self.deadline.is_none()
     }
 
-    pub(super) fn steps(&self) -> impl Iterator<Item = &Step> {
+    pub(crate) fn steps(&self) -> impl Iterator<Item = &Step> {
         self.jobs.values().flat_map(|job| &job.context.files).map(|(step, _)| step)
     }
 
-    pub(super) fn has_backlog(&self) -> bool {
+    pub(crate) fn has_backlog(&self) -> bool {
         self.steps().nth(BACKLOG_MAX).is_some()
     }
 
-    pub(super) fn intent_keys(&self) -> BTreeSet<u64> {
+    pub(crate) fn intent_keys(&self) -> BTreeSet<u64> {
         self.keys.keys().copied().collect()
     }
 
     /// Sets how long the plans of this pass wait for their transfers.
-    pub(super) fn limit_waiting(&mut self, span: Duration) {
+    pub(crate) fn limit_waiting(&mut self, span: Duration) {
         self.deadline = self.deadline.map(|_| self.engine.world.now().after(span));
     }
 
     /// Call it before a pull. Returns whether an upload was recorded since the last one, and the
     /// ids of the items that were created.
-    pub(super) fn begin_pull(&mut self) -> (bool, Vec<String>) {
+    pub(crate) fn begin_pull(&mut self) -> (bool, Vec<String>) {
         self.jobs.values_mut().for_each(|job| job.is_current = false);
         (std::mem::take(&mut self.has_uploaded), std::mem::take(&mut self.created))
     }
 
     /// Call it for a new item whose entry in the server's tree is written before the next pull.
-    pub(super) fn note_created(&mut self, id: &str) {
+    pub(crate) fn note_created(&mut self, id: &str) {
         if self.created.len() <= SKIP_CREATED_MAX {
             self.created.push(id.to_owned());
         }
     }
 
     /// Returns the number that the plan's first job will get.
-    pub(super) fn begin_plan(&mut self, steps: usize) -> u64 {
+    pub(crate) fn begin_plan(&mut self, steps: usize) -> u64 {
         self.is_express = !self.is_empty() && steps <= EXPRESS_STEPS_MAX;
         self.completed.clear();
         self.queue.resume()
     }
 
-    pub(super) fn drop_waiting(&self) {
+    pub(crate) fn drop_waiting(&self) {
         self.queue.stop();
     }
 
-    pub(super) fn push(&mut self, context: JobContext, job: impl FnOnce(Engine) -> Job) {
+    pub(crate) fn push(&mut self, context: JobContext, job: impl FnOnce(Engine) -> Job) {
         let largest = context.files.iter().map(|(step, _)| volume(step)).max().unwrap_or(0);
         let is_express = self.is_express && largest <= EXPRESS_BYTES_MAX;
         let engine = self.engine.for_job(&self.state, context.intent_key, is_express);
@@ -187,7 +187,7 @@ impl RunningTransfers {
     }
 
     /// Records some results of the jobs from `first` on. Returns whether to wait for more.
-    pub(super) async fn wait_for_plan(&mut self, first: u64) -> Result<bool, Failure> {
+    pub(crate) async fn wait_for_plan(&mut self, first: u64) -> Result<bool, Failure> {
         let (world, deadline) = (self.engine.world.clone(), self.deadline);
         let is_done = |this: &Self| {
             !this.jobs.range(first..).any(|(_, job)| !job.is_large || deadline.is_none())
@@ -202,7 +202,7 @@ impl RunningTransfers {
     }
 
     /// Records results until only jobs in these folders are left.
-    pub(super) async fn wait_except(&mut self, folders: &BTreeSet<String>) -> Result<(), Failure> {
+    pub(crate) async fn wait_except(&mut self, folders: &BTreeSet<String>) -> Result<(), Failure> {
         let is_done = |this: &Self| this.steps().all(|it| folders.contains(split(it.path()).0));
         while !is_done(self) {
             self.record_until(is_done, pending::<()>()).await?;
@@ -227,7 +227,7 @@ impl RunningTransfers {
     }
 
     /// Records the jobs that have ended.
-    pub(super) async fn collect(&mut self) -> Result<(), Failure> {
+    pub(crate) async fn collect(&mut self) -> Result<(), Failure> {
         self.poll();
         self.record_until(|_| true, pending::<()>()).await?;
         self.completed.clear();
@@ -271,7 +271,7 @@ impl RunningTransfers {
         self.write().await.map(|()| output)
     }
 
-    pub(super) async fn write(&mut self) -> Result<(), Failure> {
+    pub(crate) async fn write(&mut self) -> Result<(), Failure> {
         if self.edits.is_empty() {
             return Ok(());
         }
@@ -424,7 +424,7 @@ impl RunningTransfers {
     }
 
     /// Returns the paths of a slice that belong to transfers, also where the user has moved them.
-    pub(super) fn held_paths(&mut self, round: &Round) -> BTreeSet<String> {
+    pub(crate) fn held_paths(&mut self, round: &Round) -> BTreeSet<String> {
         self.poll();
         let mut inodes: BTreeSet<Inode> = BTreeSet::new();
         for (_, result) in self.finished.iter().flat_map(|(_, results)| results).flatten() {
@@ -443,7 +443,7 @@ impl RunningTransfers {
     }
 
     /// Cancels the large transfers whose source has changed. Returns whether there were any.
-    pub(super) async fn cancel_outdated(&mut self, round: &Round) -> Result<bool, Failure> {
+    pub(crate) async fn cancel_outdated(&mut self, round: &Round) -> Result<bool, Failure> {
         let is_outdated = |step: &Step| match step {
             _ if round.is_sliced && !round.folders.contains(split(step.path()).0) => false,
             Step::Upload { path, stamp, .. } => {
@@ -458,7 +458,7 @@ impl RunningTransfers {
     }
 
     /// Cancels the transfers that these steps would move or remove. Returns whether there were any.
-    pub(super) async fn make_way(&mut self, steps: &[Step]) -> Result<bool, Failure> {
+    pub(crate) async fn make_way(&mut self, steps: &[Step]) -> Result<bool, Failure> {
         let mut paths = BTreeSet::new();
         for step in steps.iter().take_while(|_| !self.is_empty()) {
             match step {
@@ -476,7 +476,7 @@ impl RunningTransfers {
     }
 
     /// Ends the jobs that have such a step. Their intents stay open, and large files resume later.
-    pub(super) async fn cancel(&mut self, has: impl Fn(&Step) -> bool) -> Result<bool, Failure> {
+    pub(crate) async fn cancel(&mut self, has: impl Fn(&Step) -> bool) -> Result<bool, Failure> {
         let affected = self.jobs.values().filter(|it| it.context.files.iter().any(|it| has(&it.0)));
         let keys: BTreeSet<u64> = affected.map(|job| job.context.intent_key).collect();
         if keys.is_empty() {

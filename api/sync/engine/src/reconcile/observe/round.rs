@@ -15,61 +15,61 @@ use crate::local::editors::{self, OpenDocuments};
 use crate::local::filter::Selection;
 use crate::local::index::Index;
 use crate::local::scan::{Scan, copy_marker, template_name};
-use crate::reconcile::compare::Comparison;
 use crate::reconcile::filters::ActiveFilters;
-use crate::reconcile::folders::FolderReader;
+use crate::reconcile::observe::compare::Comparison;
+use crate::reconcile::observe::folders::FolderReader;
+use crate::reconcile::observe::slice::Slice;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::slice::Slice;
 use crate::state::ledger::Owner;
 use crate::state::{Chunk, Edit, State, StateError};
 use crate::transfer::engine::{Engine, WarningCause};
 
 /// What one plan works on.
-pub(super) struct Round {
-    pub(super) scan: Scan,
-    pub(super) trees: Trees,
+pub(crate) struct Round {
+    pub(crate) scan: Scan,
+    pub(crate) trees: Trees,
     /// The folders whose children are in the trees.
-    pub(super) folders: BTreeSet<String>,
+    pub(crate) folders: BTreeSet<String>,
     /// Only the first slice of a pass has moves and deletions.
-    pub(super) is_first: bool,
+    pub(crate) is_first: bool,
     /// The pass has more than one slice.
-    pub(super) is_sliced: bool,
+    pub(crate) is_sliced: bool,
     /// Nothing was synced before the pass, and its folders are read slice by slice.
-    pub(super) is_import: bool,
+    pub(crate) is_import: bool,
     /// In the first slice, the conflict copies in all folders.
-    pub(super) copies: Vec<String>,
+    pub(crate) copies: Vec<String>,
     /// Those of them that have a [`copy_marker`].
-    pub(super) displaced: BTreeSet<String>,
+    pub(crate) displaced: BTreeSet<String>,
     /// In the first slice under new settings, the synced folders that are mount points.
-    pub(super) mounts: Vec<Inode>,
+    pub(crate) mounts: Vec<Inode>,
     /// The local items at paths that the share refuses.
-    pub(super) refused: BTreeMap<Inode, String>,
+    pub(crate) refused: BTreeMap<Inode, String>,
     /// The synced folders that new items may come from, by the names of their ledgers.
-    pub(super) sources: BTreeMap<String, Arc<Owner>>,
+    pub(crate) sources: BTreeMap<String, Arc<Owner>>,
     /// In the first slice, the other synced folders that hold the items of `left_elsewhere`.
-    pub(super) neighbours: BTreeMap<String, PathBuf>,
+    pub(crate) neighbours: BTreeMap<String, PathBuf>,
     /// The paths of the server's items that are left to other synced folders.
-    pub(super) left_elsewhere: BTreeSet<String>,
-    pub(super) selection: Selection,
+    pub(crate) left_elsewhere: BTreeSet<String>,
+    pub(crate) selection: Selection,
     /// The documents that have a lock file, in all folders.
-    pub(super) open: OpenDocuments,
+    pub(crate) open: OpenDocuments,
     /// The local paths of the folders that `trees` shows as if the server had not moved them.
-    pub(super) waiting_moves: BTreeSet<String>,
+    pub(crate) waiting_moves: BTreeSet<String>,
     /// The chunks of local files that turned out to have the server's content.
-    pub(super) known: BTreeMap<String, Vec<Chunk>>,
+    pub(crate) known: BTreeMap<String, Vec<Chunk>>,
     /// The parts with the permissions for downloads, by their paths: see [`template_name`].
-    pub(super) templates: BTreeMap<String, PathBuf>,
-    pub(super) origins: Origins,
-    pub(super) capabilities: FsCapabilities,
+    pub(crate) templates: BTreeMap<String, PathBuf>,
+    pub(crate) origins: Origins,
+    pub(crate) capabilities: FsCapabilities,
     /// When the scan began in milliseconds, if no step is left out of the plan.
-    pub(super) complete_since: Option<i64>,
+    pub(crate) complete_since: Option<i64>,
     /// When the scan ended. No content had been read by then.
-    pub(super) seen: Timestamp,
+    pub(crate) seen: Timestamp,
 }
 
 /// Scans the folder, and returns the first slice. `window` is the time since the previous scan, in
 /// milliseconds.
-pub(super) async fn first(
+pub(crate) async fn first(
     engine: &Engine,
     pair: &Pair,
     state: &Arc<State>,
@@ -167,7 +167,7 @@ fn find_open(engine: &Engine, pair: &Pair, state: &State, scan: &Comparison) -> 
 }
 
 /// Returns the next slice of the pass.
-pub(super) async fn next(
+pub(crate) async fn next(
     engine: &Engine,
     mut comparison: Comparison,
     capabilities: FsCapabilities,
@@ -267,12 +267,12 @@ impl Round {
     }
 
     /// Returns where a path of the trees is on the disk.
-    pub(super) fn disk(&self, pair: &Pair, path: &str) -> PathBuf {
+    pub(crate) fn disk(&self, pair: &Pair, path: &str) -> PathBuf {
         pair.root.iter().chain(&self.scan.on_disk(path)).collect()
     }
 
     /// The id of a folder on the server.
-    pub(super) fn folder_id(&self, path: &str) -> Option<&str> {
+    pub(crate) fn folder_id(&self, path: &str) -> Option<&str> {
         self.trees.remote.get(path).filter(|remote| remote.is_folder()).map(Remote::id)
     }
 }
