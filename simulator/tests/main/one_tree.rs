@@ -49,6 +49,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s3652915533", "a changed folder is moved into one that then goes to a stopped share"),
         ("s3652915560", "a file moves between excluded folders, and a colleague moves the first"),
         ("s35", "a file is moved and saved, and both folders are renamed"),
+        ("s162", "a file is saved and dragged away, and its folder goes into a restricted one"),
         ("s169", "a file is saved at the moment when sync moves it aside for a swap"),
         ("s197", "a file is renamed and saved while its earlier move is sent"),
         ("s3660419062", "a file is created on a full disk, and dragged to another share"),

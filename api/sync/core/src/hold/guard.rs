@@ -37,7 +37,8 @@ impl<F: Facts> Decider<'_, F> {
     }
 
     /// Holds a mass deletion of content that the share has nowhere else. The `exempt` paths were
-    /// removed by a tool, also if they were held while it was running. Returns the files that count.
+    /// removed by a tool, also if they were held while it was running. Returns the files that
+    /// count.
     pub(crate) fn guard(
         &mut self,
         trees: &Trees,

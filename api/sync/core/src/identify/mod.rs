@@ -121,7 +121,13 @@ impl<F: Facts> Decider<'_, F> {
             self.notes.iter_mut().for_each(crate::Notes::begin_pass);
         }
         let (mut vanished, mut carried, mut recent) = (Vec::new(), Vec::new(), None);
-        for departure in departures(matching) {
+        for mut departure in departures(matching) {
+            // An item does not get the restrictions of a place that its folder entered without it.
+            if let Some(first) = self.notes.iter().find_map(|it| it.missed_before(&departure))
+                && !first.ids().any(|id| self.is_restricted(id))
+            {
+                departure.folders.clone_from(&first.folders);
+            }
             let own = self.mounting.unmount(&departure);
             let folder = self.mounting.locate_synced(&departure.path).map(|it| it.0);
             let folder = folder.filter(|at| self.notes[*at].see(&own));

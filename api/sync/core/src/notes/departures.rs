@@ -85,6 +85,14 @@ impl Notes {
         self.departures.range(format!("{id} ")..format!("{id}!")).map(|it| &it.1.departure)
     }
 
+    /// Returns an earlier record of an item that is still missing.
+    pub(crate) fn missed_before(&self, now: &Departure) -> Option<&Departure> {
+        let id = Some(now.base.id()).filter(|_| now.cause == Cause::Missing)?;
+        let records = self.departures.range(format!("{id} ")..format!("{id}!")).map(|it| it.1);
+        let mut open = records.filter(|it| it.stage != Stage::Past).map(|it| &it.departure);
+        open.find(|it| it.cause == Cause::Missing && it.base == now.base)
+    }
+
     /// Records an *orphan*: an item that the server has deleted, and that is in another folder
     /// here. Its record has no path.
     pub(crate) fn add_orphan(&mut self, base: Base) {

@@ -137,7 +137,7 @@ impl<F: Facts> Decider<'_, F> {
         })
     }
 
-    /// Returns the steps that a folder makes as in a pass of its own. Their intents update its base.
+    /// Returns the steps that a folder makes as in its own pass. Their intents update its base.
     fn preparation(&mut self, folder: usize, trees: &Trees, all: &[Crossing]) -> FolderMoves {
         let (mounting, mut moves) = (self.mounting, Arrangement::default());
         let steps = all.iter().filter_map(|it| Some((&it.item.id, it.step.as_ref()?)));

@@ -129,7 +129,7 @@ impl<F: Facts> Decider<'_, F> {
             let local = rebased(&aside, path).and_then(|at| trees.local.get_key_value(&at));
             let mut sources = lineage.of_write(local.map_or(path, |(at, _)| at), own.is_none());
             let origins = cover.origins(path, own, &mut sources);
-            // Only an inode is still evidence in the next round, and the write may fail in this one.
+            // Only an inode is still evidence in the next round, and this write may fail.
             if let Some((_, local)) = local {
                 sources.retain(|it| it.base.inode() != local.inode());
                 traced.extend(sources.iter().map(|it| self.mounting.unmount(it).held_by(local)));
@@ -159,7 +159,7 @@ impl<F: Facts> Decider<'_, F> {
                 && (trees.remote.get(path).is_none_or(|it| it.id() != id)
                     || may_conflict(trees, path, &from.base))
         });
-        let (mut sources, mut told) = (BTreeMap::new(), BTreeSet::new());
+        let (mut sources, mut reported) = (BTreeMap::new(), BTreeSet::new());
         for Arrival { path, mut from, source, place, .. } in arrivals {
             if !sources.contains_key(&source) {
                 sources.insert(source.clone(), self.facts.source_restrictions(&source).await?);
@@ -173,8 +173,8 @@ impl<F: Facts> Decider<'_, F> {
             if notes.was_restricted(&from) {
                 let origin = from.path.clone();
                 notes.add_departure(from.held_by(&trees.local[&path]));
-                if !is_within(&told, &path) {
-                    told.insert(path.clone());
+                if !is_within(&reported, &path) {
+                    reported.insert(path.clone());
                     self.out.notices.push(Notice::Inherits { path, origin, place });
                 }
             }

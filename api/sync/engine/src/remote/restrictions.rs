@@ -26,7 +26,7 @@ impl Restrictions {
         Ok(Self { is_current: cursor.is_some() && cursor == state.cursor()?, cursor })
     }
 
-    /// Catches up with the feed. `now` is in milliseconds. Returns the edit to store with the notes.
+    /// Catches up with the feed. `now` is in milliseconds. Returns an edit to store with the notes.
     pub(crate) async fn refresh(
         &mut self,
         (client, feed): (&Client, &mut Pull<'_>),

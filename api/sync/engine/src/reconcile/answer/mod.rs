@@ -73,7 +73,7 @@ impl<'a> Answers<'a> {
         self.folders[at].round.disk(self.folders[at].pair, path)
     }
 
-    /// Calls `read` with a scan that has the paths of the snapshot, and the place that they start at.
+    /// Calls `read` with a scan that has the snapshot's paths, and the place that they start at.
     fn with_scan<T>(&self, read: impl FnOnce(&Path, &Scan) -> T) -> T {
         if self.mounting == Mounting::Single {
             return read(&self.folders[0].pair.root, &self.folders[0].round.scan);

@@ -241,9 +241,10 @@ pub(crate) fn unread(
     for &folder in folders {
         let path = join(folder, IGNORE_FILE);
         let Some(Remote::File(file)) = view.nodes.find(pair.root_id(), &path)? else { continue };
+        let version = &file.version_id;
         let is_here = adopted.contains(path.as_str())
-            || others.unsynced.get(folder).is_some_and(|it| it.version_id == file.version_id)
-            || matches!(view.base(&path)?, Some(Base::File(it)) if it.version_id == file.version_id);
+            || others.unsynced.get(folder).is_some_and(|it| it.version_id == *version)
+            || matches!(view.base(&path)?, Some(Base::File(it)) if it.version_id == *version);
         unread.extend((!is_here).then(|| (folder.to_owned(), path)));
     }
     Ok(unread)
