@@ -46,8 +46,8 @@ pub trait Facts: Sync {
     fn place(&self, path: &str) -> String;
     fn has_writer(&self, path: &str) -> bool;
     fn is_mount_point(&self, path: &str) -> bool;
-    /// Returns whether the repository in `work_tree` was busy when `folder` last changed.
-    fn is_git_at_work(&self, work_tree: &str, folder: &str) -> bool;
+    /// Returns whether the repository in `work_tree` has made this move, or is making it.
+    fn has_git_moved(&self, work_tree: &str, from: &str, to: &str) -> bool;
     /// Returns the entries that were created since then, including those that are not synced.
     fn born_since(&self, time_ms: i64) -> Vec<(String, Inode)>;
     /// Returns the modification times of the folders that lack an item, by their paths in the base.

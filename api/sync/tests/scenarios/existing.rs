@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::{Duration, SystemTime};
 
 use api_types::v1::error::ErrorCode;
 
@@ -16,6 +17,15 @@ fn copy_tree(from: &Path, to: &Path) {
         } else {
             fs::copy(from, to).expect("copied");
         }
+    }
+}
+
+/// Writes files that have their paths as content, and a time from before their inodes.
+fn restore(person: &Person, paths: &[&str]) {
+    for path in paths {
+        person.write(path, path.as_bytes());
+        let file = fs::File::options().write(true).open(person.path(path)).expect("opened");
+        file.set_modified(SystemTime::now() - Duration::from_secs(3_600)).expect("set");
     }
 }
 
@@ -125,6 +135,61 @@ async fn a_restored_backup_undoes_no_move() {
     assert_eq!((after, paths(&share, "folder").as_str()), (before, "safe safe/plans"));
     assert_eq!(ann.files()["text"], b"newer");
     assert_synced(&ann, &share);
+}
+
+/// C3: neither is one that was restored inside the directory, whichever folders keep their inodes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_that_is_restored_in_place_undoes_nothing() {
+    let files = ["p/bid/a", "p/bid/b", "p/text", "safe/c", "top"];
+    for (removed, restored) in [
+        (&["p", "safe", "top"][..], &files[..]),
+        (&["p"], &files[..3]),
+        (&["safe/bid"], &files[..2]),
+        (&[], &files[..1]),
+    ] {
+        let share = Share::new().await;
+        let (ann, _) = with_copy(&share, &files).await;
+        share.restrict("safe");
+        share.rename("p/bid", "safe/bid");
+        for path in ["safe/bid/added", "safe/bid/a", "p/text", "top"] {
+            share.write(path, b"newer");
+        }
+        ann.sync().await;
+        let before = (share.list("file"), share.list("folder"), share.files());
+        for path in removed.iter().map(|it| ann.path(it)) {
+            fs::remove_dir_all(&path).or_else(|_| fs::remove_file(&path)).expect("removed");
+        }
+        restore(&ann, restored);
+        ann.sync().await;
+        assert_eq!(
+            (share.list("file"), share.list("folder"), share.files()),
+            before,
+            "{removed:?}"
+        );
+        assert_synced(&ann, &share);
+    }
+}
+
+/// C8: a checkout, a new edition of a folder and a single old file are the user's changes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn old_content_that_is_no_restored_backup_is_sent() {
+    for case in ["checkout", "edition", "file"] {
+        let share = Share::new().await;
+        let (ann, _) = with_copy(&share, &["d/a", "d/b", "top"]).await;
+        share.write("d/a", b"newer");
+        ann.sync().await;
+        if case != "file" {
+            fs::remove_dir_all(ann.path("d")).expect("removed");
+        }
+        match case {
+            "checkout" => ann.write("d/a", b"d/a"),
+            "edition" => restore(&ann, &["d/a", "d/new", "d/other"]),
+            _ => restore(&ann, &["d/a"]),
+        }
+        ann.sync().await;
+        assert_eq!(share.files()["d/a"], b"d/a", "{case}");
+        assert_eq!(share.files().contains_key("d/b"), case == "file");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

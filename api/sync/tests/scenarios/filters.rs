@@ -198,6 +198,23 @@ async fn only_a_colleagues_change_of_the_ignore_file_waits_for_a_choice() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_that_waits_for_a_choice_beside_a_namesake_waits_in_its_renamed_folder() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write("d/.scaidriveignore", b".env\n");
+    ann.write("d/.env", b"password");
+    ann.sync().await;
+    share.write("d/.scaidriveignore", b"*.o\n");
+    share.write("d/.env", b"sample");
+    assert_eq!(waiting(&ann).await, [("d/.env".into(), SkipCause::FormerlyIgnored)]);
+    ann.rename("d", "e");
+    for _ in 0..2 {
+        assert_eq!(waiting(&ann).await, [("e/.env".into(), SkipCause::FormerlyIgnored)]);
+    }
+    assert!(share.files().values().all(|it| it != b"password"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_older_file_replaces_newer_content_with_a_warning() {
     let share = Share::new().await;
     let ann = Person::new(&share);

@@ -205,3 +205,30 @@ async fn restricted_content_that_comes_back_as_a_copy_is_restricted_again() {
     ann.sync().await;
     assert_eq!(["pay", "scan"].map(|path| share.is_restricted(path)), [true, false]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn items_that_left_a_folder_outlast_a_colleagues_deletion_of_it() {
+    for is_restricted in [false, true] {
+        let share = Share::new().await;
+        let ann = Person::new(&share);
+        for path in ["old/stays", "old/memo", "old/keep/x", "open/y", "single"] {
+            ann.write(path, path.as_bytes());
+        }
+        ann.sync().await;
+        for (from, to) in [("old/memo", "memo"), ("old/keep", "keep"), ("single", "single")] {
+            ann.rename(from, &format!("open/{to}"));
+        }
+        if is_restricted {
+            share.restrict("old");
+        }
+        ["old", "single"].iter().for_each(|path| share.delete(path));
+        ann.sync().await;
+        let files = Vec::from_iter(share.files().into_keys());
+        assert_eq!(files, ["open/keep/x", "open/memo", "open/y"]);
+        assert_eq!(
+            ["open/keep", "open/memo"].map(|it| share.is_restricted(it)),
+            [is_restricted; 2]
+        );
+        assert_synced(&ann, &share);
+    }
+}

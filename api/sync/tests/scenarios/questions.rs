@@ -1,6 +1,7 @@
 //! A move that changes who can read an item waits for the user's answer.
 
 use std::fs;
+use std::process::Command;
 
 use api_sync_engine::folder::{Action, MoveQuestion, actions};
 use api_sync_engine::reconcile::outcome::HeldDeletions;
@@ -104,11 +105,35 @@ async fn renames_saves_git_and_equal_folders_do_not_ask() {
     assert_eq!((ask(&ann).await, comparisons(&share)), (Vec::new(), 0));
     ann.rename("b", "d/b");
     assert_eq!(ask(&ann).await, []);
-    ann.write(".git/HEAD", b"head");
-    ann.rename("d", "public/d");
-    ann.write(".git/index", b"index");
+    git(&ann, &["init"]);
+    git(&ann, &["add", "d"]);
+    git(&ann, &["mv", "d", "public/d"]);
     assert_eq!(ask(&ann).await, []);
     assert_synced(&ann, &share);
+}
+
+fn git(person: &Person, arguments: &[&str]) {
+    let output = Command::new("git").args(arguments).current_dir(&person.root).output();
+    assert!(output.expect("started").status.success(), "{arguments:?}");
+}
+
+#[tokio::test]
+async fn neither_other_work_of_git_nor_a_backups_name_hides_a_question() {
+    for (to, is_ours) in
+        [("public/a", true), ("public/a.old", true), ("public/a", false), ("public/a.old", false)]
+    {
+        let (share, ann) = scene(&["a", "b"]).await;
+        git(&ann, &["init"]);
+        if is_ours {
+            ann.rename("a", to);
+        } else {
+            ann.write("a", b"unsent");
+            share.rename("a", to);
+        }
+        git(&ann, &["add", "b"]);
+        assert_eq!(ask(&ann).await.len(), 1, "{to} {is_ours}");
+        assert_eq!(share.files()[if is_ours { "a" } else { to }], b"a");
+    }
 }
 
 #[tokio::test]

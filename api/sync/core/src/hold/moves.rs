@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::save_names::{is_backup_of, is_temporary_folder};
+use node_base::save_names::is_temporary_folder;
 
 use super::questions::{Drag, DragEnd, DragKind, Questions, Verdict};
 use super::{OpenChange, Reason};
@@ -10,13 +10,14 @@ use crate::decide::Decider;
 use crate::decision::{Correction, TakeBack};
 use crate::facts::Facts;
 use crate::identify::matching::{Matching, companions, is_draft_of};
+use crate::notes::SAVE_MS;
 use crate::options::Choice;
 use crate::plan::ambiguities::{Ambiguity, ambiguities};
 use crate::plan::arranging::{Move, Moves};
 use crate::plan::crossings::split_mount;
 use crate::snapshot::is_mount_id;
 use crate::step::Step;
-use crate::tree::{Remote, Trees, chain, is_within, split};
+use crate::tree::{Inode, Remote, Trees, chain, is_within, split};
 
 /// What the holds of one decision have found.
 #[derive(Default)]
@@ -31,6 +32,13 @@ pub(crate) struct MoveHolds {
     pub(super) changed: Option<BTreeSet<String>>,
     /// The next pass may be able to postpone the move of an open document's folder alone.
     pub(crate) needs_rescan: bool,
+}
+
+/// Where the items of the trees are.
+struct Paths<'t> {
+    /// By id.
+    remote: BTreeMap<&'t str, &'t str>,
+    local: BTreeMap<Inode, &'t str>,
 }
 
 impl<F: Facts> Decider<'_, F> {
@@ -48,9 +56,7 @@ impl<F: Facts> Decider<'_, F> {
                 (self.mounting.locate(&local), self.mounting.locate(&remote));
             // Its changes cannot follow it to another folder that is not synced.
             let has_left = self.mounting.locate(&base).0 != from;
-            if !is_contested && has_left && self.is_dormant(&remote)
-                || self.is_by_program(&remote, &local, false, true)
-            {
+            if !is_contested && has_left && self.is_dormant(&remote) {
                 continue;
             }
             // An item that waits for something else is decided afterwards.
@@ -107,9 +113,13 @@ impl<F: Facts> Decider<'_, F> {
         if list.is_empty() && moves.frozen().is_empty() {
             return Ok(false);
         }
-        let (paths, mut new_folders) = (trees.remote_paths(), BTreeMap::new());
+        let local = trees.local.iter().map(|(path, it)| (it.inode(), path.as_str()));
+        let local = local.filter(|it| it.0.number != 0).collect();
+        let paths = Paths { remote: trees.remote_paths(), local };
+        let mut new_folders = BTreeMap::new();
         for id in known.0.keys() {
-            let is_frozen = paths.get(id.as_str()).is_some_and(|it| is_within(moves.frozen(), it));
+            let is_frozen =
+                paths.remote.get(id.as_str()).is_some_and(|it| is_within(moves.frozen(), it));
             if is_frozen && !self.is_joint() && self.attempts.is_undone(id) {
                 self.questions.block(id);
             }
@@ -167,7 +177,7 @@ impl<F: Facts> Decider<'_, F> {
     fn drag<'m>(
         &self,
         it: &Move<'m>,
-        paths: &BTreeMap<&str, &str>,
+        paths: &Paths<'_>,
         new_folders: &mut BTreeMap<&'m str, Option<&'m str>>,
     ) -> Result<Option<Drag>, F::Error> {
         let Some((step, subject)) = it.step else { return Ok(None) };
@@ -177,7 +187,7 @@ impl<F: Facts> Decider<'_, F> {
             new_folders.insert(path, parent);
         }
         let Step::MoveRemote { id, to: new, is_folder, .. } = step else { return Ok(None) };
-        let Some(old) = paths.get(id.as_str()) else { return Ok(None) };
+        let Some(old) = paths.remote.get(id.as_str()) else { return Ok(None) };
         let source = self.facts.server_parent(self.mounting.locate(old).0, id)?;
         let (from, to) = (self.end(old, source.as_deref()), self.end(new, parent));
         if from.id() == to.id() {
@@ -185,8 +195,12 @@ impl<F: Facts> Decider<'_, F> {
         }
         // Git's work does not answer a question that is open.
         let is_asked = || self.facts.questions().iter().any(|it| it.items.contains(id));
-        if self.is_by_program(old, new, *is_folder, false)
-            || self.is_by_program(old, new, *is_folder, true) && !is_asked()
+        let inode = subject.item.inode;
+        let local = paths.local.get(&inode).copied().unwrap_or(new);
+        let is_within_folder = !self.is_joint() || split_mount(old).0 == split_mount(new).0;
+        if is_within_folder
+            && (!is_folder && self.is_save(old, new, inode)
+                || self.is_by_git(old, local) && !is_asked())
         {
             return Ok(None);
         }
@@ -213,19 +227,20 @@ impl<F: Facts> Decider<'_, F> {
         self.end(path, folders.filter(|it| it.is_folder()).last().map(Remote::id))
     }
 
-    /// Returns whether a program puts a draft in place or a document aside, or, `with_git`, whether
-    /// one Git work tree has both ends. Undoing a move of Git would damage it.
-    fn is_by_program(&self, from: &str, to: &str, is_folder: bool, with_git: bool) -> bool {
-        if self.is_joint() && split_mount(from).0 != split_mount(to).0 {
-            return false;
-        }
+    /// Returns whether a program puts a draft in place that it has just made, or uses the folder
+    /// in which macOS saves.
+    fn is_save(&self, from: &str, to: &str, inode: Inode) -> bool {
         let ((source, old), (destination, new)) = (split(from), split(to));
-        let is_save = source.split('/').chain(destination.split('/')).any(is_temporary_folder)
-            || old != new && (is_draft_of(old, new) || is_backup_of(new, old));
-        let common = chain(source).filter(|above| chain(destination).any(|it| it == *above));
+        let is_fresh = self.pass.now_ms - inode.born / 1_000_000 < SAVE_MS;
+        source.split('/').chain(destination.split('/')).any(is_temporary_folder)
+            || is_fresh && old != new && is_draft_of(old, new)
+    }
+
+    /// Undoing a move of Git would damage its work tree.
+    fn is_by_git(&self, from: &str, to: &str) -> bool {
+        let common = chain(split(from).0).filter(|above| chain(split(to).0).any(|it| it == *above));
         let mut work_trees = common.chain((!self.is_joint()).then_some(""));
-        is_save && !is_folder
-            || with_git && work_trees.any(|above| self.facts.is_git_at_work(above, destination))
+        work_trees.any(|above| self.facts.has_git_moved(above, from, to))
     }
 
     /// Moves a dragged item back, together with its backups. An item that it has replaced leaves

@@ -11,9 +11,10 @@ use super::departures::{Cause, Departure};
 use super::matching::{Matching, companions};
 use super::similarity::possible_successors;
 use crate::decide::Decider;
+use crate::decision::Notice;
 use crate::facts::Facts;
 use crate::step::Step;
-use crate::tree::{Base, Trees, chain, split};
+use crate::tree::{Base, Remote, Trees, chain, split};
 
 /// How many vanished files one decision compares with the new ones.
 const VANISHED_MAX: usize = 100;
@@ -82,7 +83,19 @@ impl<F: Facts> Decider<'_, F> {
         let found = self.facts.resembling(&candidates).await?;
         for (departure, paths) in departures.into_iter().zip(found) {
             for path in paths {
-                self.share(&departure.clone().held_by(&trees.local[path]));
+                let held = departure.clone().held_by(&trees.local[path]);
+                let above = chain(split(path).0).filter_map(|it| trees.remote.get(it));
+                let above = Vec::from_iter(above.map(Remote::id));
+                let (from, origin) = self.mounting.locate(&departure.path);
+                if departure.cause == Cause::Missing
+                    && !self.notes[from].has_departure(&self.mounting.unmount(&held))
+                    && held.ids().any(|id| self.is_restricted(id) && !above.contains(&id))
+                {
+                    let place = self.facts.place(&self.mounting.mount(from, ""));
+                    let (path, origin) = (self.mounting.locate(path).1.into(), origin.into());
+                    self.out.notices.push(Notice::Inherits { path, origin, place });
+                }
+                self.share(&held);
             }
         }
         Ok(())

@@ -17,6 +17,8 @@ use crate::tree::{Inode, split};
 
 /// How long the note of a conflict copy lasts while no file has its name, in milliseconds.
 const CONFLICT_MS: i64 = 24 * 3_600_000;
+/// How many former paths are remembered.
+const FORMER_MAX: usize = 10_000;
 
 /// A changed row. One without a value is removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,6 +69,8 @@ pub struct Notes {
     pub(crate) mounts: Table<Inode>,
     /// By the name of a conflict copy that this device made: its original's name, and the time.
     conflicts: Table<(String, i64)>,
+    /// By the path that an item was moved from: its id, and the time.
+    former: Table<(String, i64)>,
     /// The keys of the departures that the latest pass saw.
     seen: BTreeSet<String>,
     pub(crate) now_ms: i64,
@@ -78,11 +82,12 @@ impl Notes {
         Self { now_ms, ..Self::default() }
     }
 
-    fn tables(&mut self) -> [(&'static str, &mut dyn Stored); 9] {
+    fn tables(&mut self) -> [(&'static str, &mut dyn Stored); 10] {
         [
             ("conflict", &mut self.conflicts),
             ("deleted", &mut self.deleted),
             ("departure", &mut self.departures),
+            ("former", &mut self.former),
             ("held", &mut self.held),
             ("left", &mut self.left_at),
             ("mark", &mut self.marks),
@@ -149,6 +154,19 @@ impl Notes {
         self.conflicts.get(split(path).1).map(|it| it.0.as_str())
     }
 
+    /// Remembers where an item was, because a backup may bring it there again. That matters only
+    /// in a share with restrictions.
+    pub(crate) fn add_former(&mut self, path: &str, id: &str) {
+        if !self.marks.is_empty() {
+            self.former.insert(path.to_owned(), (id.to_owned(), self.now_ms));
+        }
+    }
+
+    /// Returns the id of the item that was last moved from `path`.
+    pub fn moved_from(&self, path: &str) -> Option<&str> {
+        self.former.get(path).map(|it| it.0.as_str())
+    }
+
     pub fn set_held(&mut self, ids: &BTreeSet<String>) {
         self.held.replace(BTreeMap::from_iter(ids.iter().map(|id| (id.clone(), ()))));
     }
@@ -163,6 +181,11 @@ impl Notes {
     ) {
         self.expire_departures(has_failures);
         self.expire_series();
+        if self.former.len() > FORMER_MAX {
+            let mut all = Vec::from_iter(BTreeMap::clone(&self.former));
+            all.sort_by_key(|(_, (_, at))| *at);
+            self.former.replace(all.into_iter().rev().take(FORMER_MAX).collect());
+        }
         let ids = self.departures.values().flat_map(|record| record.departure.ids());
         let named = BTreeSet::from_iter(ids);
         self.marks.retain(|id, _| is_on_server(id) || named.contains(id));

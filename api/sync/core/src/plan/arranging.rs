@@ -102,7 +102,13 @@ impl<F: Facts> Decider<'_, F> {
         if !restores.is_empty() {
             return Ok(Action::Restore(restores));
         }
+        if let Moves::Within(moves) = &moves
+            && self.keep_rescued(trees, &moves.steps).await?
+        {
+            return Ok(Action::Rescan);
+        }
         self.note_backups(matching, &steps);
+        self.note_former_paths(trees, &steps);
         let mut moved = Vec::new();
         for Move { step, owners, crossing } in &list {
             let id =

@@ -73,7 +73,7 @@ impl Facts for Answers<'_> {
         self.device.disk.mount_points.contains(&self.place(path))
     }
 
-    fn is_git_at_work(&self, _: &str, _: &str) -> bool {
+    fn has_git_moved(&self, _: &str, _: &str, _: &str) -> bool {
         self.device.disk.has_busy_git
     }
 

@@ -1,15 +1,12 @@
-//! Each reason to wait, and each origin of a write, from both sides.
+//! Each reason to wait, from both sides.
 
-use super::device::{Device, NOW_MS, Round};
-use crate::{
-    Action, Arrival, Cause, Departure, Hold, Mark, Notice, OpenChange, Reason, SharedFile,
-    Transfer, Unsynced,
-};
+use super::device::{Device, Round};
+use crate::{Action, Hold, Notice, OpenChange, Reason, SharedFile, Transfer, Unsynced};
 
 const TEAM: &[&str] = &["0/", "0/board/", "0/board/plan", "0/docs/", "0/docs/menu", "0/pay"];
 
 /// `pay` and `board` are restricted.
-fn team() -> Device {
+pub(super) fn team() -> Device {
     let mut device = Device::with(TEAM);
     ["0/pay", "0/board"].iter().for_each(|path| device.restrict(path));
     device.sync();
@@ -18,10 +15,12 @@ fn team() -> Device {
 
 /// Runs commands such as `mv a b; write a; their-rm b; sync` in the first folder. Returns the round
 /// that follows them.
-fn run(device: &mut Device, script: &str) -> Round {
+pub(super) fn run(device: &mut Device, script: &str) -> Round {
     for command in script.split("; ").filter(|it| !it.is_empty()) {
         let words = Vec::from_iter(command.split(' '));
-        let [a, b] = [1, 2].map(|at| words.get(at).map(|it| format!("0/{it}")).unwrap_or_default());
+        let [a, b] = [1, 2].map(|at| {
+            words.get(at).map(|it| format!("0/{it}").replace("0/../", "")).unwrap_or_default()
+        });
         let (fresh, model) = (device.model.next(), &mut device.model);
         let old = model.content_here(&a);
         match words[0] {
@@ -56,11 +55,11 @@ fn held(round: &Round) -> Vec<(&str, Reason)> {
     round.holds.iter().map(|it| (it.path.as_str(), it.reason.clone())).collect()
 }
 
-fn is_synced(device: &Device) -> bool {
+pub(super) fn is_synced(device: &Device) -> bool {
     device.model.listing_here() == device.model.listing_there()
 }
 
-fn transfers(round: &Round) -> impl Iterator<Item = &Transfer> {
+pub(super) fn transfers(round: &Round) -> impl Iterator<Item = &Transfer> {
     round.decisions.iter().filter_map(|it| match &it.action {
         Action::Transfer(plan) => Some(&**plan),
         _ => None,
@@ -294,99 +293,28 @@ fn changes_wait_for_the_folder_that_a_colleague_moved_their_item_to() {
 }
 
 #[test]
-fn a_write_gets_the_restrictions_of_what_it_comes_from_and_no_others() {
-    for (script, path, expected) in [
-        ("mv pay pay~; write pay", "pay~", true),
-        ("cp pay pay.bak", "pay.bak", true),
-        ("save pay; mv pay wages", "wages", true),
-        ("save board/plan; mv board/plan idea", "idea", true),
-        ("their-rm board; write board/plan", "board", true),
-        ("purge pay; write pay", "pay", true),
-        ("purge docs/menu; write docs/menu", "docs/menu", true),
-        ("their-write pay; write pay", "pay (", true),
-        ("lock pay; their-write pay; write pay", "pay (", true),
-        ("their-write docs/menu; write docs/menu", "docs/menu (", false),
-        ("save docs/menu; mv docs/menu list", "list", false),
-        ("rm pay; write wages", "wages", false),
-        ("rm pay; sync; write pay", "pay", false),
-        ("their-rm docs; write docs/menu", "docs/menu", false),
-    ] {
-        let mut device = team();
-        run(&mut device, script);
-        let found = device.model.there.keys().find(|it| it.starts_with(&format!("0/{path}")));
-        assert_eq!(device.has_restrictions(found.unwrap()), expected, "{script}");
-    }
+fn a_joint_plan_says_that_a_move_waits_for_an_open_document() {
+    let mut device = Device::with(&["0/", "0/a", "1/"]);
+    device.disk.locked.insert("0/a".into());
+    device.model.move_there("0/a", "1/a");
+    assert_eq!(held(&device.round(0)), [("a", Reason::Open(OpenChange::Move))]);
+    assert!(device.model.here.contains_key("0/a"));
 }
 
 #[test]
-fn content_that_returns_or_comes_from_another_folder_keeps_its_restrictions() {
+fn after_a_failure_the_moves_that_depend_on_another_are_listed() {
     let mut device = team();
-    let content = device.model.content_here("0/pay").unwrap();
-    run(&mut device, "rm pay");
-    device.model.write_here("0/pay", content);
-    device.sync();
-    assert!(device.has_restrictions("0/pay"));
-
-    for is_restricted in [true, false] {
-        let mut device = team();
-        let mut from = Departure::new(&device.model.base, "0/pay", Cause::Missing);
-        from.base = crate::Base::Folder { id: "fld_far".into(), inode: from.base.inode() };
-        device.restricted.extend(is_restricted.then(|| "fld_far".to_owned()));
-        let (path, source, place) = ("new".into(), String::new(), String::new());
-        device.nominations.arrivals.push(Arrival { path, has_inode: true, from, source, place });
-        run(&mut device, "mkdir new");
-        assert_eq!(device.has_restrictions("0/new"), is_restricted);
-    }
-
-    let mut device = team();
-    let (id, mut notes) = (device.model.there["0/docs"].id().to_owned(), device.notes(0));
-    notes.marks.insert(id, Mark::Lost { fingerprint: None, at: NOW_MS });
-    device.store(0, &mut notes);
-    run(&mut device, "write docs/new; write other");
-    assert!(device.has_restrictions("0/docs/new") && !device.has_restrictions("0/other"));
+    device.pass.reported.insert("other".into());
+    let round =
+        run(&mut device, "write board/idea; sync; mv board/plan plan; mv board/idea board/plan");
+    assert!(held(&round).contains(&("board/idea", Reason::Move)), "{:?}", held(&round));
 }
 
 #[test]
-fn only_a_copy_that_sync_made_is_sent_as_a_conflict() {
+fn a_folder_is_not_deleted_while_an_item_in_it_waits() {
     let mut device = team();
-    device.disk.unread.insert("docs".into(), String::new());
-    run(&mut device, "their-write docs/menu; write docs/menu");
-    device.disk.unread.clear();
-    device.model.write_here("0/pay (conflict of 1)", 7);
-    let round = run(&mut device, "mv docs papers");
-    let conflicts = Vec::from_iter(transfers(&round).flat_map(|it| &it.origins.conflicts));
-    assert!(
-        matches!(conflicts[..], [(path, it)] if path.starts_with("papers/") && it.name == "menu")
-    );
-}
-
-#[test]
-fn a_deleted_file_returns_with_its_id_if_it_has_an_edit_or_was_being_saved() {
-    for (script, path) in [
-        ("their-rm pay; write pay", "0/pay"),
-        ("their-rm docs/menu; write docs/menu; mkdir new; mv docs new/docs", "0/new/docs/menu"),
-        ("write pay.tmp; sync; rm pay; sync; mv pay.tmp pay", "0/pay"),
-    ] {
-        let mut device = team();
-        let was = if path == "0/pay" { path } else { "0/docs/menu" };
-        let id = device.model.there[was].id().to_owned();
-        device.pass.busy.insert("pay.tmp".into());
-        let round = run(&mut device, script);
-        assert!(matches!(round.decisions[0].action, Action::Restore(_)), "{script}");
-        assert!(script.contains(".tmp") || device.model.there[path].id() == id, "{script}");
-    }
-}
-
-#[test]
-fn an_edit_stays_in_its_moved_folder_if_its_item_returns_to_the_old_readers() {
-    let mut device = team();
-    let original = device.model.there["0/docs/menu"].clone();
-    device.pass.moves = crate::MovePolicy::Allow;
-    device.disk.locked.insert("0/board/docs/menu".into());
-    run(&mut device, "their-rm docs/menu; mv docs board/docs");
-    device.disk.locked.clear();
-    device.model.there.insert("0/menu".into(), original);
-    run(&mut device, "write board/docs/menu");
-    assert!(is_synced(&device) && device.model.there.contains_key("0/board/docs/menu"));
-    assert_eq!(device.model.content_there("0/menu"), Some(4));
+    device.nominations.returned.insert("docs/menu".into());
+    let round = run(&mut device, "rm docs");
+    assert!(transfers(&round).all(|it| it.steps.is_empty()));
+    assert!(device.model.there.contains_key("0/docs/menu"));
 }

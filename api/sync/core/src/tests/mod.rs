@@ -10,6 +10,7 @@ mod guard;
 mod histories;
 mod holds;
 mod model;
+mod origins;
 mod properties;
 mod renames;
 mod run;

@@ -5,6 +5,7 @@ pub(crate) mod durable;
 pub(crate) mod editors;
 pub mod filter;
 pub(crate) mod filter_backup;
+pub(crate) mod git_index;
 pub mod ignore_files;
 pub mod index;
 pub mod races;

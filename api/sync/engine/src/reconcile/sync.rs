@@ -13,6 +13,7 @@ mod observe;
 mod overlap;
 mod pull;
 mod report;
+mod restored;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -249,6 +250,8 @@ pub(super) struct Run<'a> {
     since: Option<i64>,
     /// The base from before the server was restored from a backup.
     restored_over: BTreeMap<String, Base>,
+    /// The places that were compared with the share's history as restored ones.
+    compared_places: BTreeSet<String>,
     pub(super) content_passes: usize,
     move_passes: usize,
 }
@@ -294,6 +297,7 @@ impl<'a> Run<'a> {
             readers: Readers::default(),
             since,
             restored_over: BTreeMap::new(),
+            compared_places: BTreeSet::new(),
             content_passes: 0,
             move_passes: 0,
         })

@@ -12,7 +12,7 @@ use std::sync::{Mutex, PoisonError};
 use api_sync_core::{
     AccessChange, BaseFile, Chunk, ContentCheck, Decided, DragEnd, Facts, Hold, Inode, Knowledge,
     Mounting, Presence, QuestionRecord, Remote, Snapshot, SourceRestrictions, Step, Trees, decide,
-    join,
+    join, split,
 };
 use futures_util::future::BoxFuture;
 use node_base::Sha256;
@@ -22,6 +22,7 @@ pub(super) use self::content::Compared;
 pub(super) use self::server::Readers;
 use crate::failure::Failure;
 use crate::host::Host;
+use crate::local::git_index::Tracked;
 use crate::local::scan::Scan;
 use crate::local::{regenerated, renames};
 use crate::reconcile::execute::failures::BackgroundFailures;
@@ -49,6 +50,8 @@ pub(super) struct Answers<'a> {
     pub(super) readers: &'a Readers,
     pub(super) failures: &'a BackgroundFailures,
     pub(super) compared: Mutex<Compared>,
+    /// By repository, once it was read.
+    pub(super) tracked: Mutex<BTreeMap<PathBuf, Tracked>>,
 }
 
 impl<'a> Answers<'a> {
@@ -105,13 +108,27 @@ impl Facts for Answers<'_> {
         self.host().is_mount_point(&self.disk(path))
     }
 
-    fn is_git_at_work(&self, work_tree: &str, folder: &str) -> bool {
-        let (host, repository) = (self.host(), self.disk(work_tree).join(".git"));
+    fn has_git_moved(&self, work_tree: &str, from: &str, to: &str) -> bool {
+        let (host, root) = (self.host(), self.disk(work_tree));
+        let repository = root.join(".git");
+        let Some(index) = host.seen(&repository.join("index")) else { return false };
         // Git writes its index with each move, so an idle repository exempts nothing.
-        let changed = || host.inode_and_mtime(&self.disk(folder)).map_or(0, |it| it.1 / 1_000_000);
-        let index = host.seen(&repository.join("index"));
-        host.seen(&repository.join("index.lock")).is_some()
-            || index.is_some_and(|it| it.stamp.modified / 1_000_000 >= changed() - GIT_MS)
+        let changed = host.inode_and_mtime(&self.disk(split(to).0)).map_or(0, |it| it.1);
+        let is_recent = index.stamp.modified / 1_000_000 >= changed / 1_000_000 - GIT_MS;
+        // Until a checkout ends, the index has the old path.
+        let is_busy = host.seen(&repository.join("index.lock")).is_some();
+        let is_tracked = |path: &str| {
+            let mut all = self.tracked.lock().unwrap_or_else(PoisonError::into_inner);
+            let tracked =
+                all.entry(repository.clone()).or_insert_with(|| Tracked::read(host, &repository));
+            // Git composes the names that macOS decomposes, as the trees do.
+            tracked.has(path[work_tree.len()..].trim_start_matches('/'))
+                || self
+                    .disk(path)
+                    .strip_prefix(&root)
+                    .is_ok_and(|it| tracked.has(&it.to_string_lossy()))
+        };
+        (is_recent || is_busy) && is_tracked(to) || is_busy && is_tracked(from)
     }
 
     fn born_since(&self, time_ms: i64) -> Vec<(String, Inode)> {

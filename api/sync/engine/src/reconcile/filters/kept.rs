@@ -101,6 +101,18 @@ fn cannot_sync(pair: &Pair, path: &str) -> bool {
         || matches!(pair.host.lookup(&pair.root.join(path)), Ok(Some(Kind::Other)))
 }
 
+/// Returns whether a synced folder above `path` has left, and may have taken the item along.
+fn has_lost_folder(path: &str, view: &View, pair: &Pair) -> Result<bool, StateError> {
+    for folder in chain(split(path).0) {
+        if let Some(was) = view.base(folder)?.map(|it| it.inode())
+            && lookup(pair, folder).and_then(|it| it.inode()).is_none_or(|now| now != was)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Drops the items that `patterns` cover again, and the undecided ones that only the server has.
 /// Any other missing item may be in the middle of a save. Lists those that either side has.
 pub(crate) fn review(
@@ -114,7 +126,13 @@ pub(crate) fn review(
         let here = lookup(pair, &path).map(|kind| matches!(kind, Kind::Folder { .. }));
         let there = view.nodes.find(pair.root_id(), &path)?.map(|it| it.is_folder());
         if let Some(is_folder) = here.or(there) {
-            if !is_taken(patterns, &path, is_folder) || here.is_none() && !is_decided {
+            if !is_taken(patterns, &path, is_folder) {
+                continue;
+            }
+            if here.is_none() && !is_decided {
+                if has_lost_folder(&path, view, pair)? {
+                    kept.insert(path, false);
+                }
                 continue;
             }
             // Uploading is no choice for these, so they stay ignored.

@@ -33,6 +33,9 @@ impl Run<'_> {
         scanned: i64,
         is_other_folder: bool,
     ) -> Result<Progress, Failure> {
+        if !is_other_folder && Box::pin(self.start_from_backup(&round)).await? {
+            return Ok(Progress::Restart);
+        }
         let Some(snapshot) = Box::pin(self.snapshot(&mut round, is_other_folder)).await? else {
             return Ok(Progress::Restart);
         };
@@ -48,6 +51,7 @@ impl Run<'_> {
             readers: &self.readers,
             failures: &self.transfers.earlier_failures,
             compared: Mutex::default(),
+            tracked: Mutex::default(),
         };
         let (Decided { decision, knowledge, trees }, compared) =
             answers.decide(snapshot, knowledge).await?;

@@ -9,11 +9,12 @@ use std::path::PathBuf;
 use api_language::message;
 use api_sync_core::{
     Base, BaseFile, Cause, CopiedFile, CopyPlan, Departure, ExistingCopy, Inode, Local, Remote,
-    Step, is_within, plan_copy, split,
+    Step, chain, is_within, plan_copy, split,
 };
 use api_types::v1::devices::SyncedVersion;
 
 use super::Run;
+use super::restored::{Restored, has_kept_time};
 use crate::existing::{self, BATCH_FILES};
 use crate::failure::Failure;
 use crate::local::disk;
@@ -36,8 +37,10 @@ struct Directory {
     scan: Scan,
     /// The paths at and below which items are compared. The empty one stands for all.
     scope: BTreeSet<String>,
-    /// Another directory has the root's path, so the base may not describe its files.
+    /// Other directories have the scope's paths, so the base may not describe their files.
     is_replaced: bool,
+    /// The scope may also hold the user's work, so only files that kept their times are compared.
+    is_suspected: bool,
     copy: ExistingCopy,
     /// The chunks of the files whose content the share has or had.
     chunks: BTreeMap<String, Vec<Chunk>>,
@@ -48,6 +51,11 @@ struct Directory {
 }
 
 impl Directory {
+    fn new(scan: Scan, scope: BTreeSet<String>, is_replaced: bool) -> Self {
+        let (copy, chunks, matched, has_adopted, is_suspected) = Default::default();
+        Self { scan, scope, is_replaced, is_suspected, copy, chunks, matched, has_adopted }
+    }
+
     fn covers(&self, path: &str) -> bool {
         self.scope.contains("") || is_within(&self.scope, path)
     }
@@ -97,9 +105,7 @@ impl Run<'_> {
             // It may be the mount point of a missing disk, or wait for a backup to be restored.
             return Ok(false);
         }
-        let (copy, chunks, matched, has_adopted) = Default::default();
-        let mut directory =
-            Directory { scan, scope, is_replaced, copy, chunks, matched, has_adopted };
+        let mut directory = Directory::new(scan, scope, is_replaced);
         check.replaced_root = root.or(check.replaced_root);
         for item in directory.scan.excluded.iter().filter(|it| directory.covers(&it.path)) {
             if check.waiting.len() < EXCLUDED_MAX && !round.selection.is_leftover(&item.path) {
@@ -118,11 +124,48 @@ impl Run<'_> {
             state.write_unsynced(&[Edit::CopyCheck(check)])?;
             return Ok(false);
         }
-        self.record_copy(&directory, &plan, check)?;
-        Box::pin(self.trash_outdated(round, &mut directory, &plan)).await;
-        self.move_new_items(round, &directory, &plan);
-        self.transfers.write().await?;
+        Box::pin(self.apply_copy(round, directory, &plan, check)).await?;
         Ok(true)
+    }
+
+    /// Compares the places of a slice that seem to be restored from a backup. Returns whether
+    /// they are, so that the pass is outdated.
+    pub(super) async fn start_from_backup(&mut self, round: &Round) -> Result<bool, Failure> {
+        let (engine, pair, state) = (self.engine, self.pair, self.state);
+        if round.is_import || pair.file.is_some() {
+            return Ok(false);
+        }
+        let Restored { replaced, former } =
+            Restored::find(&round.trees, &self.notes, &state.view()?, pair.root_id())?;
+        let scope = &replaced | &former;
+        if scope.iter().all(|path| is_within(&self.compared_places, path)) {
+            return Ok(false);
+        }
+        self.compared_places.extend(scope.iter().cloned());
+        let scan = existing::scan(engine, &pair.root, pair.policy, round.selection.clone()).await?;
+        let mut directory = Directory { is_suspected: true, ..Directory::new(scan, scope, true) };
+        self.list_unsynced(round, &mut directory)?;
+        let plan = Box::pin(self.decide_on_copy(&mut directory)).await?;
+        // A folder that was replaced by mostly new content is the user's work.
+        let is_restored = plan.outdated.len() > plan.new.len()
+            || plan.outdated.keys().any(|path| is_within(&former, path));
+        if is_restored {
+            Box::pin(self.apply_copy(round, directory, &plan, state.copy_check()?)).await?;
+        }
+        Ok(is_restored)
+    }
+
+    async fn apply_copy(
+        &mut self,
+        round: &Round,
+        mut directory: Directory,
+        plan: &CopyPlan,
+        check: CopyCheck,
+    ) -> Result<(), Failure> {
+        self.record_copy(&directory, plan, check)?;
+        Box::pin(self.trash_outdated(round, &mut directory, plan)).await;
+        self.move_new_items(round, &directory, plan);
+        Ok(self.transfers.write().await?)
     }
 
     async fn has_nothing_to_compare(&mut self) -> Result<bool, Failure> {
@@ -147,7 +190,8 @@ impl Run<'_> {
             let id = base.map(|base| base.id().to_owned());
             let is_open = directory.covers(path)
                 && !is_within(&round.left_elsewhere, path)
-                && !dragged.contains(&local.inode());
+                && !dragged.contains(&local.inode())
+                && (!directory.is_suspected || local.is_folder() || has_kept_time(local));
             match (local, id) {
                 (Local::Folder(_), id) if is_open || id.is_some() => {
                     copy.folders.insert(path.clone(), id.filter(|id| !id.is_empty()));
@@ -274,10 +318,23 @@ impl Run<'_> {
         // An older copy lacks files because of its age, and its changes are not based on the base.
         if directory.is_replaced && plan.outdated.len() + plan.outdated_folders.len() > 0 {
             let mut base = self.state.base()?;
+            let Scan { tree, blocked, .. } = &directory.scan;
+            let is_missing = |path: &str| !tree.contains_key(path) && !is_within(blocked, path);
+            // The restore has also removed the places that its items have moved to since.
+            let ids = BTreeSet::from_iter(plan.outdated.values().map(|it| it.0.as_str()));
+            let moved = base.iter().filter(|it| ids.contains(it.1.id()));
+            let tops = moved.filter_map(|(path, _)| chain(path).find(|at| is_missing(at)));
+            let removed = BTreeSet::from_iter(tops.map(str::to_owned));
+            // Forgetting a folder would also forget what the user has moved out of it.
+            let here = tree.values().map(Local::inode).filter(|_| directory.is_suspected);
+            let here = BTreeSet::from_iter(here);
+            let dragged = base.iter().filter(|it| here.contains(&it.1.inode()));
+            let traced = BTreeSet::from_iter(dragged.flat_map(|it| chain(it.0)).map(str::to_owned));
             let is_unconfirmed = |path: &String| {
                 plan.new.contains(path)
-                    || !directory.scan.tree.contains_key(path)
-                        && !is_within(&directory.scan.blocked, path)
+                    || is_missing(path)
+                        && !traced.contains(path)
+                        && (directory.covers(path) || is_within(&removed, path))
             };
             let paths = base.keys().filter(|path| is_unconfirmed(path));
             edits.extend(paths.map(|path| Edit::Forget { path: path.clone() }));

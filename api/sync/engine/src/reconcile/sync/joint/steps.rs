@@ -51,7 +51,8 @@ pub(super) async fn advance(
     }
     let (first, mounting, compared) = (&members[0].run, Mounting::Joint, Mutex::default());
     let (engine, failures) = (first.engine, &first.transfers.earlier_failures);
-    let answers = Answers { engine, mounting, folders, readers, failures, compared };
+    let tracked = Mutex::default();
+    let answers = Answers { engine, mounting, folders, readers, failures, compared, tracked };
     let Decided { decision, knowledge, trees } = answers.decide(snapshot, knowledge).await?.0;
     (plan.attempts, *questions) = (knowledge.attempts, knowledge.questions);
     for (at, (Member { run, round, .. }, notes)) in
