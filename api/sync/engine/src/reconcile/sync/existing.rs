@@ -165,7 +165,7 @@ impl Run<'_> {
         self.record_copy(&directory, plan, check)?;
         Box::pin(self.trash_outdated(round, &mut directory, plan)).await;
         self.move_new_items(round, &directory, plan);
-        Ok(self.transfers.write().await?)
+        self.transfers.write().await
     }
 
     async fn has_nothing_to_compare(&mut self) -> Result<bool, Failure> {
