@@ -1,7 +1,6 @@
 //! A move that changes who can read an item waits for the user's answer.
 
 use std::fs;
-use std::process::Command;
 
 use api_sync_engine::folder::{Action, MoveQuestion, actions};
 use api_sync_engine::reconcile::outcome::HeldDeletions;
@@ -112,8 +111,10 @@ async fn renames_saves_git_and_equal_folders_do_not_ask() {
     assert_synced(&ann, &share);
 }
 
+#[expect(clippy::disallowed_types, reason = "Git is no part of a node")]
 fn git(person: &Person, arguments: &[&str]) {
-    let output = Command::new("git").args(arguments).current_dir(&person.root).output();
+    let output =
+        std::process::Command::new("git").args(arguments).current_dir(&person.root).output();
     assert!(output.expect("started").status.success(), "{arguments:?}");
 }
 

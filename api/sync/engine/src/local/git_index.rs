@@ -65,6 +65,11 @@ impl Tracked {
 }
 
 #[cfg(test)]
+#[expect(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    reason = "a real Git writes the index"
+)]
 mod tests {
     use std::fs;
     use std::process::Command;
