@@ -64,6 +64,9 @@ impl<F: Facts> Decider<'_, F> {
     /// Proposes the moves, until no hold changes them. Holds only accumulate, so that ends.
     pub(crate) async fn arrange(&mut self, matching: &Matching<'_>) -> Result<Arranged, F::Error> {
         let (trees, unseen) = (matching.trees, self.options.waiting.clone());
+        if self.keep_rescued(matching).await? {
+            return Ok(Arranged::Act(Action::Rescan));
+        }
         let mut holds = MoveHolds::default();
         let kept_back = self.hold_unsent_changes(matching, &mut holds).await?;
         if self.detach(trees, &kept_back) {
@@ -102,11 +105,6 @@ impl<F: Facts> Decider<'_, F> {
         if !restores.is_empty() {
             return Ok(Action::Restore(restores));
         }
-        if let Moves::Within(moves) = &moves
-            && self.keep_rescued(trees, &moves.steps).await?
-        {
-            return Ok(Action::Rescan);
-        }
         self.note_backups(matching, &steps);
         self.note_former_paths(trees, &steps);
         let mut moved = Vec::new();
@@ -141,6 +139,19 @@ impl<F: Facts> Decider<'_, F> {
                 Action::Arrange(all.filter(|it| !it.moves.steps.is_empty()).collect())
             }
         })
+    }
+
+    /// Notes the paths that these steps take items from.
+    fn note_former_paths(&mut self, trees: &Trees, steps: &[&Step]) {
+        let ids = BTreeSet::from_iter(steps.iter().filter_map(|step| match step {
+            Step::MoveLocal { id, .. } | Step::MoveRemote { id, .. } => Some(id.as_str()),
+            _ => None,
+        }));
+        for (path, base) in trees.base.iter().filter(|it| ids.contains(it.1.id())) {
+            if let Some((folder, path)) = self.mounting.locate_synced(path) {
+                self.notes[folder].add_former(path, base.id());
+            }
+        }
     }
 
     /// Returns the steps that a folder makes as in its own pass. Their intents update its base.

@@ -10,9 +10,9 @@ use crate::decide::Decider;
 use crate::decision::Correction;
 use crate::facts::Facts;
 use crate::identify::departures::{Cause, Departure};
-use crate::notes::{Mark, MovedItem};
+use crate::notes::MovedItem;
 use crate::step::Step;
-use crate::tree::{Base, Trees, below, chain, changed_locally, is_within, rebased, split};
+use crate::tree::{Trees, below, chain, changed_locally, is_within, rebased, split};
 
 /// A base entry of a moved item that the server does not have in that item.
 struct MissingEntry<'a> {
@@ -51,18 +51,6 @@ impl<'a> PathIndex<'a> {
     }
 }
 
-/// Returns the base paths of the items that the server lacks, and that are in another folder here.
-fn orphans<'m>(trees: &Trees, moves: &'m [Step]) -> Vec<&'m str> {
-    let Some(Step::Rebase { paths }) = moves.last() else { return Vec::new() };
-    let there = trees.remote_paths();
-    let is_orphan = |(from, to): &(&String, &Option<String>)| {
-        let folder = rebased(paths, split(from).0);
-        !there.contains_key(trees.base[*from].id())
-            && to.as_ref().is_some_and(|to| folder.as_deref() != Some(split(to).0))
-    };
-    paths.iter().filter(is_orphan).map(|it| it.0.as_str()).collect()
-}
-
 impl<F: Facts> Decider<'_, F> {
     /// Notes the items that the user has moved to another folder, each after its synced folder.
     pub(crate) fn note_moved(&mut self, trees: &Trees, items: Vec<(usize, &str)>) {
@@ -80,58 +68,16 @@ impl<F: Facts> Decider<'_, F> {
     /// Notes and returns the items that were moved to another folder here, and deleted on the
     /// server.
     pub(crate) fn note_orphans<'t>(&mut self, trees: &'t Trees, moves: &[Step]) -> Vec<&'t str> {
-        let bases = Vec::from_iter(orphans(trees, moves).into_iter().map(|it| &trees.base[it]));
-        bases.iter().for_each(|base| self.notes[0].add_orphan((*base).clone()));
-        bases.into_iter().map(Base::id).collect()
-    }
-
-    /// Lets the items that the user took out of a folder survive a colleague's deletion of that
-    /// folder. They become new items with their last restrictions. Returns whether there are any.
-    pub(crate) async fn keep_rescued(
-        &mut self,
-        trees: &Trees,
-        moves: &[Step],
-    ) -> Result<bool, F::Error> {
-        let known = self.out.corrections.len();
-        for top in orphans(trees, moves) {
-            let Some(folder) = trees.base.get(split(top).0).map(Base::id) else { continue };
-            if folder.is_empty() || self.is_on_server(0, folder)? {
-                continue;
-            }
-            // A colleague may have taken one of its items to another place.
-            let mut is_deleted = self.look_up_trashed(folder).await?;
-            for (_, base) in below(&trees.base, top) {
-                is_deleted &= !base.id().is_empty() && !self.is_on_server(0, base.id())?;
-            }
-            if !is_deleted || !self.look_up_trashed(trees.base[top].id()).await? {
-                continue;
-            }
-            for (path, base) in below(&trees.base, top) {
-                if !self.is_restricted(base.id()) {
-                    self.notes[0].marks.insert(base.id().to_owned(), Mark::Hidden);
-                }
-                self.notes[0].add_departure(Departure::new(&trees.base, path, Cause::Unlinked));
-            }
-            self.out.corrections.push((0, Correction::Forget { path: top.to_owned() }));
-        }
-        Ok(self.out.corrections.len() > known)
-    }
-
-    async fn look_up_trashed(&mut self, id: &str) -> Result<bool, F::Error> {
-        Ok(self.look_up_former(id).await? && self.attempts.trashed.contains(id))
-    }
-
-    /// Notes the paths that these steps take items from.
-    pub(crate) fn note_former_paths(&mut self, trees: &Trees, steps: &[&Step]) {
-        let ids = BTreeSet::from_iter(steps.iter().filter_map(|step| match step {
-            Step::MoveLocal { id, .. } | Step::MoveRemote { id, .. } => Some(id.as_str()),
-            _ => None,
-        }));
-        for (path, base) in trees.base.iter().filter(|it| ids.contains(it.1.id())) {
-            if let Some((folder, path)) = self.mounting.locate_synced(path) {
-                self.notes[folder].add_former(path, base.id());
+        let Some(Step::Rebase { paths }) = moves.last() else { return Vec::new() };
+        let (there, mut orphans) = (trees.remote_paths(), Vec::new());
+        for (from, to) in paths.iter().filter(|it| !there.contains_key(trees.base[it.0].id())) {
+            let folder = rebased(paths, split(from).0);
+            if to.as_ref().is_some_and(|to| folder.as_deref() != Some(split(to).0)) {
+                self.notes[0].add_orphan(trees.base[from].clone());
+                orphans.push(trees.base[from].id());
             }
         }
+        orphans
     }
 
     /// Keeps changes from following an item that did not move with its folder. Returns whether the

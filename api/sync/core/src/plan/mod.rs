@@ -12,6 +12,7 @@ mod left_behind;
 pub(crate) mod moves;
 pub(crate) mod origins;
 pub(crate) mod predecessors;
+mod rescues;
 mod restores;
 mod visit;
 

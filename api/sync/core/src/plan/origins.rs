@@ -170,7 +170,8 @@ impl<F: Facts> Decider<'_, F> {
             from.ids()
                 .filter(|id| restricted.contains(*id))
                 .for_each(|it| notes.assume_restricted(it));
-            if notes.was_restricted(&from) {
+            let is_known = |id: &str| notes.marks.get(id).is_some_and(|it| *it != Mark::Hidden);
+            if from.ids().any(is_known) {
                 let origin = from.path.clone();
                 notes.add_departure(from.held_by(&trees.local[&path]));
                 if !is_within(&reported, &path) {

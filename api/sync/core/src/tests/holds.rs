@@ -3,6 +3,8 @@
 use super::device::{Device, Round};
 use crate::{Action, Hold, Notice, OpenChange, Reason, SharedFile, Transfer, Unsynced};
 
+type Cause<'a> = &'a dyn Fn(&mut Device);
+
 const TEAM: &[&str] = &["0/", "0/board/", "0/board/plan", "0/docs/", "0/docs/menu", "0/pay"];
 
 /// `pay` and `board` are restricted.
@@ -213,7 +215,7 @@ fn a_mount_point_that_is_gone_is_no_deletion() {
 fn a_new_file_waits_for_each_reason_and_its_neighbour_does_not() {
     let (path, place) = (|| "docs/new".to_owned(), || "place".to_owned());
     let unsynced = Reason::Unsynced(Unsynced::Changes(place()));
-    let cases: [(&dyn Fn(&mut Device), Reason); 7] = [
+    let cases: [(Cause<'_>, Reason); 7] = [
         (&|it| it.pass.busy.extend([path()]), Reason::Busy),
         (&|it| it.pass.elsewhere.extend([path()]), Reason::SyncedElsewhere),
         (&|it| it.disk.failed.extend([path()]), Reason::Failed),

@@ -251,3 +251,16 @@ fn a_file_that_left_a_folder_does_not_get_the_restrictions_of_its_new_place() {
     run(&mut device, "save a/note; mv a/note idea; mv a ../1/board/a");
     assert!(device.model.there.contains_key("1/board/a/x") && !device.has_restrictions("0/idea"));
 }
+
+#[test]
+fn an_item_that_went_to_another_synced_folder_outlasts_the_deletion_of_its_old_one() {
+    for is_restricted in [false, true] {
+        let mut device = two_folders();
+        if is_restricted {
+            device.restrict("0/a");
+        }
+        run(&mut device, "sync; mv a/note ../1/note; their-rm a");
+        device.sync();
+        assert_eq!(device.has_restrictions("1/note"), is_restricted);
+    }
+}
