@@ -70,7 +70,9 @@ fn check(
     let is_done = removal(&host, seen).unwrap_or(false);
     let survived = process.is_alive();
     process.kill();
-    for part in user.tree(ROOT).keys().filter(|name| scan::is_part(name)) {
+    // A part that becomes a conflict copy leaves that copy's marker for the next pass.
+    let passes = (0..2).flat_map(|_| user.tree(ROOT).into_keys());
+    for part in passes.filter(|name| scan::is_part(name)) {
         assert!(!(is_done && survived), "{part} was left behind");
         start(&machine, options).1.clear_part(&Path::new(ROOT).join(part)).unwrap();
     }

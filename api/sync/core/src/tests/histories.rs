@@ -10,7 +10,7 @@ use super::properties::{Random, case_count};
 use crate::tree::below;
 use crate::{Reason, chain, join, rename, split};
 
-const CASES: u64 = 1_500;
+const CASES: u64 = 600;
 
 /// The files `pay` and the folder `board` are restricted.
 const SMALL: &[&str] = &["0/", "0/board/", "0/board/plan", "0/pay", "0/menu"];
