@@ -122,6 +122,13 @@ impl<F: Facts> Decider<'_, F> {
         }
         let (mut vanished, mut carried, mut recent) = (Vec::new(), Vec::new(), None);
         for mut departure in departures(matching) {
+            // Only a joint plan knows which item the file at a waiting path is.
+            if !self.is_joint()
+                && departure.base.inode() != matching.trees.base[&departure.path].inode()
+                && is_within(&self.options.waiting, &departure.path)
+            {
+                continue;
+            }
             // An item does not get the restrictions of a place that its folder entered without it.
             if let Some(first) = self.notes.iter().find_map(|it| it.missed_before(&departure))
                 && !first.ids().any(|id| self.is_restricted(id))

@@ -264,3 +264,16 @@ fn an_item_that_went_to_another_synced_folder_outlasts_the_deletion_of_its_old_o
         assert_eq!(device.has_restrictions("1/note"), is_restricted);
     }
 }
+
+#[test]
+fn a_file_that_waits_in_the_place_of_a_restricted_one_is_no_edit_of_it() {
+    let mut device = two_folders();
+    run(&mut device, "write ../1/y; sync; write pay");
+    device.pass.moves = MovePolicy::Ask;
+    let swap = "mv pay ../1/board/pay; mv ../1/y pay; write pay";
+    let round = run(&mut device, &format!("write pay; {swap}; their-write pay; their-rm ../1/y"));
+    assert!(!round.holds.is_empty());
+    device.pass.moves = MovePolicy::Allow;
+    run(&mut device, "sync");
+    assert!(is_synced(&device) && !device.has_restrictions("0/pay"));
+}
