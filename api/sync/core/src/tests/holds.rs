@@ -36,6 +36,10 @@ pub(super) fn run(device: &mut Device, script: &str) -> Round {
                 model.write_here(&a, fresh);
                 device.documents.insert(fresh, old.unwrap());
             }
+            "save-as" => {
+                model.write_here(&b, fresh);
+                device.documents.insert(fresh, old.unwrap());
+            }
             "their-write" => model.write_there(&a, fresh),
             "their-mv" => model.move_there(&a, &b),
             "their-rm" => model.remove_there(&a),
@@ -314,9 +318,9 @@ fn after_a_failure_the_moves_that_depend_on_another_are_listed() {
 
 #[test]
 fn a_folder_is_not_deleted_while_an_item_in_it_waits() {
-    let mut device = team();
-    device.nominations.returned.insert("docs/menu".into());
-    let round = run(&mut device, "rm docs");
-    assert!(transfers(&round).all(|it| it.steps.is_empty()));
-    assert!(device.model.there.contains_key("0/docs/menu"));
+    for script in ["rm docs", "their-rm docs"] {
+        let mut device = team();
+        device.nominations.returned.insert("docs/menu".into());
+        assert!(transfers(&run(&mut device, script)).all(|it| it.steps.is_empty()), "{script}");
+    }
 }

@@ -24,6 +24,9 @@ fn a_write_gets_the_restrictions_of_what_it_comes_from_and_no_others() {
         ("cp pay pay.bak; their-mv pay docs/pay", "pay.bak", true),
         ("mv board/plan plan; their-rm board", "plan", true),
         ("mv docs/menu menu; their-rm docs", "menu", false),
+        ("save-as pay wages; mv pay pay~", "wages", true),
+        ("save-as pay new; mv pay docs/old; mv new pay", "pay", true),
+        ("save-as pay wages", "wages", false),
         ("rm pay; write wages", "wages", false),
         ("rm pay; sync; write pay", "pay", false),
         ("their-rm docs; write docs/menu", "docs/menu", false),
@@ -135,7 +138,8 @@ fn only_what_the_server_would_not_restrict_by_itself_is_declared() {
         ("purge docs/menu; write docs/menu", "docs/menu unknown"),
         ("their-rm docs; write docs/new", "docs optional"),
         ("their-rm board; write board/plan", "board restricted, board/plan optional"),
-        ("save board/plan; mv board/plan board/idea", ""),
+        ("mv board/plan board/plan~; write board/plan", ""),
+        ("mv docs/menu menu; their-rm docs", "menu unknown"),
         ("their-write pay; write pay", ""),
         ("write draft.tmp; sync; mv draft.tmp pay", "-draft.tmp restricted"),
     ] {
@@ -216,6 +220,19 @@ fn without_birth_times_a_reused_number_alone_is_no_origin() {
 }
 
 #[test]
+fn what_is_unsent_at_the_path_of_a_lost_item_is_an_edit_of_it() {
+    let mut model = team().model;
+    let departure = Departure::new(&model.base, "0/pay", Cause::Unlinked);
+    model.remove_here("0/pay");
+    model.write_here("0/pay", 7);
+    let trees = model.trees();
+    for (stage, expected) in [(Stage::Lingering, 1), (Stage::Past, 0)] {
+        let lineage = Lineage::new(&trees, [(&departure, stage)].into_iter(), |_| true);
+        assert_eq!(lineage.of_write("0/pay", true).len(), expected);
+    }
+}
+
+#[test]
 fn the_files_of_a_folder_that_merges_into_another_come_from_it() {
     let mut model = team().model;
     let departure = Departure::new(&model.base, "0/board", Cause::Unlinked);
@@ -239,10 +256,12 @@ fn two_folders() -> Device {
 }
 
 #[test]
-fn restricted_content_that_is_dragged_to_another_folder_as_a_backup_stays_restricted() {
-    let mut device = two_folders();
-    run(&mut device, "mv pay pay~; write pay; mv pay~ ../1/copy");
-    assert!(device.has_restrictions("1/copy"));
+fn the_backup_of_a_restricted_file_stays_restricted_in_another_folder() {
+    for backup in ["pay~", "~WRL0001.tmp"] {
+        let mut device = two_folders();
+        run(&mut device, &format!("mv pay ../1/{backup}; write ../1/pay"));
+        assert!(device.has_restrictions(&format!("1/{backup}")), "{backup}");
+    }
 }
 
 #[test]
@@ -259,8 +278,11 @@ fn an_item_that_went_to_another_synced_folder_outlasts_the_deletion_of_its_old_o
         if is_restricted {
             device.restrict("0/a");
         }
-        run(&mut device, "sync; mv a/note ../1/note; their-rm a");
-        device.sync();
+        run(&mut device, "sync");
+        device.model.move_here("0/a/note", "1/note");
+        device.model.remove_there("0/a");
+        let expected = if is_restricted { "note restricted" } else { "note unknown" };
+        assert_eq!(declared(&device.round(1)), expected);
         assert_eq!(device.has_restrictions("1/note"), is_restricted);
     }
 }
