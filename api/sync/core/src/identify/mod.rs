@@ -121,6 +121,7 @@ impl<F: Facts> Decider<'_, F> {
             self.notes.iter_mut().for_each(crate::Notes::begin_pass);
         }
         let (mut vanished, mut carried, mut recent) = (Vec::new(), Vec::new(), None);
+        let moved = BTreeSet::from_iter(matching.pairs().filter(|it| it.0 != it.1).map(|it| it.1));
         for mut departure in departures(matching) {
             // Only a joint plan knows which item the file at a waiting path is.
             if !self.is_joint()
@@ -137,7 +138,9 @@ impl<F: Facts> Decider<'_, F> {
             }
             let own = self.mounting.unmount(&departure);
             let folder = self.mounting.locate_synced(&departure.path).map(|it| it.0);
-            let folder = folder.filter(|at| self.notes[*at].see(&own));
+            // What takes the path of a lost item that the user has moved is no edit of it.
+            let has_left = own.cause == Cause::Unlinked && moved.contains(departure.path.as_str());
+            let folder = folder.filter(|at| self.notes[*at].see(&own) || has_left);
             let is_missing = departure.cause == Cause::Missing;
             let is_restricted = own.ids().any(|id| self.is_restricted(id));
             carried.extend((is_restricted && self.is_joint()).then(|| departure.clone()));
@@ -159,10 +162,14 @@ impl<F: Facts> Decider<'_, F> {
                 chunks = if is_restricted { self.facts.chunks(&departure.path)? } else { None };
             }
             // If the user has removed it too, that is a departure of its own.
-            let stage = if own.cause == Cause::Unlinked { Stage::Lingering } else { Stage::New };
+            let stage = match own.cause {
+                _ if has_left => Stage::Past,
+                Cause::Unlinked => Stage::Lingering,
+                _ => Stage::New,
+            };
             self.notes[folder].record(own, stage, drafts, chunks.unwrap_or_default());
         }
-        self.share_carried(matching.trees, &carried);
+        self.share_carried(matching.trees, carried);
         Box::pin(self.trace_successors(matching, vanished)).await?;
         for folder in 0..self.notes.len() {
             self.find_unsent(folder, matching.trees).await;

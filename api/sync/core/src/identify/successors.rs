@@ -8,13 +8,13 @@ use node_base::name_forms;
 use node_base::save_names::is_backup_of;
 
 use super::departures::{Cause, Departure};
-use super::matching::{Matching, companions};
+use super::matching::{Matching, companions, is_backup_path};
 use super::similarity::possible_successors;
 use crate::decide::Decider;
 use crate::decision::Notice;
 use crate::facts::Facts;
 use crate::step::Step;
-use crate::tree::{Base, Remote, Trees, chain, split};
+use crate::tree::{Base, Remote, Trees, chain, join, split};
 
 /// How many vanished files one decision compares with the new ones.
 const VANISHED_MAX: usize = 100;
@@ -36,8 +36,24 @@ impl<F: Facts> Decider<'_, F> {
         }
     }
 
-    /// Passes on those of the restricted departures whose inode is now in another synced folder.
-    pub(super) fn share_carried(&mut self, trees: &Trees, departures: &[Departure]) {
+    /// Ties a departure to the path of its unsent file, whose inode a save would replace.
+    pub(crate) fn note_unsent(&mut self, held: &Departure, path: &str) {
+        let departure = Departure { cause: Cause::Unlinked, path: path.into(), ..held.clone() };
+        if let Some((folder, _)) = self.mounting.locate_synced(path) {
+            self.notes[folder].add_departure(self.mounting.unmount(&departure));
+        }
+    }
+
+    /// Passes on the restricted departures whose inode is now in another synced folder: those that
+    /// the trees show, and the backups that were noted before.
+    pub(super) fn share_carried(&mut self, trees: &Trees, mut departures: Vec<Departure>) {
+        for (folder, notes) in self.notes.iter().enumerate().filter(|_| self.is_joint()) {
+            let all = notes.departures.values().map(|it| &it.departure);
+            for it in all.filter(|it| it.cause == Cause::Superseded && notes.was_restricted(it)) {
+                let path = self.mounting.mount(folder, &it.path).into_owned();
+                departures.extend((!it.path.is_empty()).then(|| Departure { path, ..it.clone() }));
+            }
+        }
         let local = trees.local.iter().take_while(|_| !departures.is_empty());
         let local = BTreeMap::from_iter(local.map(|(path, it)| (it.inode(), (path, it))));
         for departure in departures.iter().filter(|it| it.base.inode().born != 0) {
@@ -58,17 +74,21 @@ impl<F: Facts> Decider<'_, F> {
         matching: &Matching<'_>,
         mut vanished: Vec<Departure>,
     ) -> Result<(), F::Error> {
-        let (trees, mut replaced) = (matching.trees, BTreeSet::new());
+        let (trees, mut replaced) = (matching.trees, BTreeMap::new());
+        let here = BTreeMap::from_iter(matching.pairs().map(|(local, path)| (path, local)));
         for (local, path) in matching.pairs().filter(|(local, path)| local != path) {
             let is_backup = is_backup_of(split(local).1, split(path).1);
-            let is_refilled = trees.local.contains_key(path) && matching.base_of(path).is_none();
+            let (folder, name) = split(path);
+            let place = join(here.get(folder).unwrap_or(&folder), name);
+            let refill = trees.local.get_key_value(&place);
+            let is_refilled = refill.is_some_and(|it| matching.base_of(it.0).is_none());
             let mut ids = chain(path).filter_map(|it| trees.base.get(it)).map(Base::id);
             if (is_backup || is_refilled)
                 && ids.any(|id| self.is_restricted(id))
                 && self.attempts.compared.insert(trees.base[path].id().to_owned())
             {
                 vanished.push(Departure::new(&trees.base, path, Cause::Superseded));
-                replaced.extend((!is_backup).then_some(path));
+                replaced.extend((!is_backup).then_some((path, place)));
             }
         }
         if vanished.is_empty() {
@@ -76,7 +96,9 @@ impl<F: Facts> Decider<'_, F> {
         }
         let possible = possible_successors(matching, &vanished, |id| self.is_restricted(id));
         let possible = possible.filter_map(|(departure, (was, mut paths))| {
-            paths.retain(|it| *it == departure.path || !replaced.contains(&*departure.path));
+            if let Some(place) = replaced.get(&*departure.path) {
+                paths.retain(|it| it == place || is_backup_path(it, place));
+            }
             (!paths.is_empty()).then_some((departure, (was, paths)))
         });
         let (departures, candidates): (Vec<_>, Vec<_>) = possible.take(VANISHED_MAX).unzip();
@@ -96,6 +118,7 @@ impl<F: Facts> Decider<'_, F> {
                     self.out.notices.push(Notice::Inherits { path, origin, place });
                 }
                 self.share(&held);
+                self.note_unsent(&held, path);
             }
         }
         Ok(())

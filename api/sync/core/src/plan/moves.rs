@@ -11,7 +11,7 @@ use crate::names::{self, TEMPORARY};
 use crate::options::Options;
 use crate::plan::layout::{LOCAL, Layout, REMOTE, ROOT, Spot};
 use crate::step::Step;
-use crate::tree::{Inode, Trees, is_within, join, split};
+use crate::tree::{Inode, Trees, has_below, is_within, join, split};
 
 /// An item on both sides. A part is the default if that side does not have the item yet, and both
 /// are for the synced folder itself.
@@ -96,7 +96,9 @@ pub(crate) fn frozen<'s>(
         for (path, base) in &trees.base {
             let here = local.get(path.as_str()).copied();
             let paths = [Some(path.as_str()), here, remote.get(base.id()).copied()];
-            if paths.iter().flatten().any(|path| is_within(&frozen, path)) {
+            // Such a folder is about to leave the base, and would take the entries below it along.
+            let is_leaving = here.is_none() && paths[2] != paths[0] && has_below(&frozen, path);
+            if is_leaving || paths.iter().flatten().any(|path| is_within(&frozen, path)) {
                 for path in paths.into_iter().flatten() {
                     if !is_within(&frozen, path) {
                         frozen.insert(path.to_owned());

@@ -115,7 +115,7 @@ impl<F: Facts> Decider<'_, F> {
         }));
         let departures = mounted.iter().map(|(departure, stage)| (&**departure, *stage));
         let lineage = Lineage::new(trees, departures, |id| notes.is_restricted(id));
-        let (mut traced, mut aside) = (Vec::new(), BTreeMap::new());
+        let (mut traced, mut unsent, mut aside) = (Vec::new(), Vec::new(), BTreeMap::new());
         for step in steps {
             let (path, own) = match step {
                 Step::KeepBeside { from, to } => {
@@ -129,8 +129,10 @@ impl<F: Facts> Decider<'_, F> {
             let local = rebased(&aside, path).and_then(|at| trees.local.get_key_value(&at));
             let mut sources = lineage.of_write(local.map_or(path, |(at, _)| at), own.is_none());
             let origins = cover.origins(path, own, &mut sources);
-            // Only an inode is still evidence in the next round, and this write may fail.
+            // This write may fail, and the next round lacks the evidence of this one.
             if let Some((_, local)) = local {
+                let held = sources.iter().filter(|_| own.is_none() && !local.is_folder());
+                unsent.extend(held.map(|it| (it.clone().held_by(local), path)));
                 sources.retain(|it| it.base.inode() != local.inode());
                 traced.extend(sources.iter().map(|it| self.mounting.unmount(it).held_by(local)));
             }
@@ -141,6 +143,7 @@ impl<F: Facts> Decider<'_, F> {
             found.existing.extend((!origins.is_empty()).then(|| (path.to_owned(), origins)));
         }
         traced.into_iter().for_each(|departure| self.notes[folder].add_departure(departure));
+        unsent.iter().for_each(|(held, path)| self.note_unsent(held, path));
         found
     }
 

@@ -10,6 +10,7 @@ use node_base::{name_forms, save_names};
 
 use crate::identify::departures::{Cause, Departure, Stage};
 use crate::identify::evidence::{Evidence, evidence};
+use crate::identify::matching::is_backup_path;
 use crate::tree::{Base, Inode, Local, Trees, ancestors, split};
 
 /// How many items one key yields. The server combines fewer, and makes the result private beyond
@@ -67,7 +68,10 @@ impl<'a> Lineage<'a> {
         stage: Stage,
     ) -> Vec<Key<'a>> {
         let mut keys = vec![Key::Inode(base.inode().number)];
-        keys.extend((*cause == Cause::Unlinked && stage != Stage::Past).then_some(Key::Path(path)));
+        let now = self.inodes.get(&base.inode()).filter(|_| base.inode().born != 0);
+        let has_left = now.is_some_and(|now| now != path && !is_backup_path(now, path));
+        let is_lost = *cause == Cause::Unlinked && stage != Stage::Past;
+        keys.extend((is_lost && !has_left).then_some(Key::Path(path)));
         let is_here = match cause {
             Cause::Superseded => true,
             Cause::SetAside => false,

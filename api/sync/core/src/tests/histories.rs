@@ -86,6 +86,12 @@ struct History {
     done: Vec<(Content, Kind)>,
     /// The documents that have been in a restricted folder.
     enclosed: BTreeSet<Content>,
+    /// The contents that saves have set aside.
+    backups: BTreeSet<Content>,
+    /// The backups that a whole round has seen.
+    seen: BTreeSet<Content>,
+    /// The documents with a backup that was moved before that. One of the two files is a copy.
+    copied: BTreeSet<Content>,
 }
 
 fn pick<T>(
@@ -115,7 +121,8 @@ impl History {
         }
         device.sync();
         let (wanted, done, enclosed) = (ids.keys().copied().collect(), Vec::new(), BTreeSet::new());
-        Self { device, ids, secret, wanted, done, enclosed }
+        let (backups, seen, copied) = Default::default();
+        Self { device, ids, secret, wanted, done, enclosed, backups, seen, copied }
     }
 
     fn document(&self, content: Content) -> Content {
@@ -150,17 +157,19 @@ impl History {
         };
         let folder = pick(&model.here, y, |_, it| matches!(it, Here::Folder { .. }))?;
         let (path, new) = (pick(&model.here, x, is_item)?, join(&folder, &format!("n{number}")));
+        let (old, other) = (model.content_here(&path), pick(&model.here, y, is_item)?);
         // To work on a backup is to make a copy, which gets the permissions of its place.
-        if needs_file && path.ends_with('~') {
+        let is_backup = old.is_some_and(|it| self.backups.contains(&it));
+        if needs_file && is_backup {
             return None;
         }
-        let (old, other) = (model.content_here(&path), pick(&model.here, y, is_item)?);
         let mut contents = Vec::from_iter(old);
         match kind {
             Kind::Edit | Kind::Save | Kind::SaveWithBackup => {
                 let (content, backup) = (self.write(old), format!("{path}~"));
                 if kind == Kind::SaveWithBackup && !self.device.model.here.contains_key(&backup) {
                     self.device.model.move_here(&path, &backup);
+                    self.backups.extend(old);
                 } else if kind != Kind::Edit {
                     self.device.model.remove_here(&path);
                 }
@@ -193,6 +202,11 @@ impl History {
             Kind::NewFolder => self.device.model.mkdir_here(&new),
             Kind::Open => drop(self.device.disk.locked.insert(path)),
             _ => return None,
+        }
+        if matches!(kind, Kind::Rename | Kind::Move | Kind::Swap) {
+            let unseen = contents.iter().filter(|it| self.backups.contains(it));
+            let unseen = unseen.filter(|it| !self.seen.contains(it));
+            self.copied.extend(Vec::from_iter(unseen.map(|it| self.document(*it))));
         }
         self.note(contents, kind);
         Some(())
@@ -266,6 +280,9 @@ impl History {
         let contents = contents.chain(there.filter_map(|it| model.content_there(it)));
         let documents = Vec::from_iter(contents.map(|it| self.document(it)));
         self.enclosed.extend(documents);
+        // A deleted item moves with its folder too.
+        let is_enclosed = |id: &String| self.device.restrictions(id).iter().any(|it| it != id);
+        self.enclosed.extend(self.ids.iter().filter(|it| is_enclosed(it.1)).map(|it| *it.0));
     }
 
     /// Runs a whole round, and checks that what it leaves is listed.
@@ -275,6 +292,11 @@ impl History {
         let model = &self.device.model;
         let here = below(&model.here, &name).map(|it| (it.0, model.content_here(it.0)));
         let there = below(&model.there, &name).map(|it| (it.0, model.content_there(it.0)));
+        self.seen.extend(
+            below(&model.here, &name)
+                .filter_map(|it| model.content_here(it.0))
+                .filter(|it| self.backups.contains(it)),
+        );
         let is_listed = !round.holds.is_empty() || !round.questions.open().is_empty();
         assert!(
             here.eq(there) || is_listed || !model.locked.is_empty(),
@@ -332,10 +354,15 @@ impl History {
             let Some(content) = model.content_there(path) else { continue };
             let (document, is_restricted) =
                 (self.document(content), self.device.has_restrictions(path));
-            assert!(found.insert(content) || is_saved(document), "{path} is doubled");
+            assert!(
+                found.insert(content) || is_saved(document),
+                "{path} is doubled in {}",
+                model.listing_there()
+            );
             if !is_disguised(document) {
                 let is_secret = self.secret.contains(&document);
-                assert!(is_restricted || !is_secret, "{path} is exposed");
+                let is_copy = self.copied.contains(&document) && !self.ids.contains_key(&content);
+                assert!(is_restricted || !is_secret || is_copy, "{path} is exposed");
                 assert!(
                     !is_restricted || is_secret || self.enclosed.contains(&document),
                     "{path} is withheld"

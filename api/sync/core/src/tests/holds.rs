@@ -324,3 +324,15 @@ fn a_folder_is_not_deleted_while_an_item_in_it_waits() {
         assert!(transfers(&run(&mut device, script)).all(|it| it.steps.is_empty()), "{script}");
     }
 }
+
+#[test]
+fn a_drag_still_waits_if_its_old_folder_is_deleted_here_and_renamed_there() {
+    let mut device = team();
+    let script = "their-mv board new; rm docs/menu; mv board/plan docs/menu; rm board";
+    let round = run(&mut device, script);
+    assert!(held(&round).contains(&("docs/menu", Reason::Question)));
+    assert_eq!(device.model.content_there("0/docs/menu"), Some(4));
+    device.answer(0, &round, true);
+    assert!(device.sync().holds.is_empty() && is_synced(&device));
+    assert_eq!(device.model.content_there("0/docs/menu"), Some(2));
+}

@@ -26,6 +26,8 @@ fn a_write_gets_the_restrictions_of_what_it_comes_from_and_no_others() {
         ("mv docs/menu menu; their-rm docs", "menu", false),
         ("save-as pay wages; mv pay pay~", "wages", true),
         ("save-as pay new; mv pay docs/old; mv new pay", "pay", true),
+        ("save-as pay new; mv pay docs/old; mv new pay; cp pay pay~", "pay~", true),
+        ("mv pay docs/p; sync; mv docs d; save-as d/p n; mv d/p d/old; mv n d/p", "d/p", true),
         ("save-as pay wages", "wages", false),
         ("rm pay; write wages", "wages", false),
         ("rm pay; sync; write pay", "pay", false),
@@ -298,4 +300,35 @@ fn a_file_that_waits_in_the_place_of_a_restricted_one_is_no_edit_of_it() {
     device.pass.moves = MovePolicy::Allow;
     run(&mut device, "sync");
     assert!(is_synced(&device) && !device.has_restrictions("0/pay"));
+}
+
+#[test]
+fn a_backup_stays_restricted_if_it_is_dragged_to_another_folder_before_it_was_sent() {
+    let mut device = two_folders();
+    device.pass.busy.insert("pay~".into());
+    run(&mut device, "mv pay pay~; write pay; sync; mv pay~ ../1/copy");
+    assert!(device.has_restrictions("1/copy"));
+}
+
+#[test]
+fn a_file_that_swaps_places_with_a_deleted_one_is_no_edit_of_it() {
+    let mut device = two_folders();
+    let swap = "mv a/pay ../1/pay; mv ../1/new a/pay";
+    run(&mut device, &format!("mv pay a/pay; sync; write ../1/new; their-rm a; {swap}"));
+    assert_eq!(["0/a/pay", "1/pay"].map(|it| device.has_restrictions(it)), [false, true]);
+}
+
+#[test]
+fn an_unsent_conflict_copy_stays_restricted_through_a_save() {
+    let mut device = team();
+    device.model.write_there("0/pay", 7);
+    device.model.write_here("0/pay", 8);
+    device.steps_left = Some(1);
+    device.round(0);
+    device.steps_left = None;
+    let copy = device.model.here.keys().find(|it| it.contains("conflict")).unwrap().clone();
+    device.model.remove_here(&copy);
+    device.model.write_here(&copy, 9);
+    device.sync();
+    assert!(device.has_restrictions(&copy));
 }
