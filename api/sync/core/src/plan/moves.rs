@@ -95,9 +95,15 @@ pub(crate) fn frozen<'s>(
         let before = frozen.len();
         for (path, base) in &trees.base {
             let here = local.get(path.as_str()).copied();
-            let paths = [Some(path.as_str()), here, remote.get(base.id()).copied()];
+            // The entry follows its folder, so nothing else may take its place there.
+            let (folder, name) = split(path);
+            let there = trees.base.get(folder).and_then(|it| remote.get(it.id()));
+            let [slot, other] = [local.get(folder), there]
+                .map(|at| at.filter(|it| **it != folder).map(|it| join(it, name)));
+            let there = remote.get(base.id()).copied();
+            let paths = [Some(path.as_str()), here, there, slot.as_deref(), other.as_deref()];
             // Such a folder is about to leave the base, and would take the entries below it along.
-            let is_leaving = here.is_none() && paths[2] != paths[0] && has_below(&frozen, path);
+            let is_leaving = here.is_none() && there != Some(path) && has_below(&frozen, path);
             if is_leaving || paths.iter().flatten().any(|path| is_within(&frozen, path)) {
                 for path in paths.into_iter().flatten() {
                     if !is_within(&frozen, path) {

@@ -355,7 +355,7 @@ impl History {
             let (document, is_restricted) =
                 (self.document(content), self.device.has_restrictions(path));
             assert!(
-                found.insert(content) || is_saved(document),
+                found.insert(content) || is_saved(document) || is_disguised(document),
                 "{path} is doubled in {}",
                 model.listing_there()
             );

@@ -336,3 +336,12 @@ fn a_drag_still_waits_if_its_old_folder_is_deleted_here_and_renamed_there() {
     assert!(device.sync().holds.is_empty() && is_synced(&device));
     assert_eq!(device.model.content_there("0/docs/menu"), Some(2));
 }
+
+#[test]
+fn a_drag_still_waits_if_a_deleted_file_takes_its_place_in_a_renamed_folder() {
+    let mut device = team();
+    let swap = "mv board/plan plan; mv pay board/plan; mv board new";
+    let round = run(&mut device, &format!("their-rm pay; {swap}"));
+    assert!(held(&round).contains(&("plan", Reason::Question)));
+    assert!(!device.model.there.contains_key("0/plan"));
+}
