@@ -350,6 +350,11 @@ impl History {
             had(document, &[Kind::Swap])
                 && self.done.iter().any(|it| it.1 == Kind::Swap && is_saved(it.0))
         };
+        // So has any file in the place of a restricted one that was deleted.
+        let has_replaced = |document| {
+            had(document, &[Kind::Swap])
+                && self.secret.iter().any(|it| had(*it, &[Kind::Swap]) && had(*it, &[Kind::Delete]))
+        };
         for (path, there) in &model.there {
             let Some(content) = model.content_there(path) else { continue };
             let (document, is_restricted) =
@@ -364,7 +369,10 @@ impl History {
                 let is_copy = self.copied.contains(&document) && !self.ids.contains_key(&content);
                 assert!(is_restricted || !is_secret || is_copy, "{path} is exposed");
                 assert!(
-                    !is_restricted || is_secret || self.enclosed.contains(&document),
+                    !is_restricted
+                        || is_secret
+                        || self.enclosed.contains(&document)
+                        || has_replaced(document),
                     "{path} is withheld"
                 );
                 let owner = self.ids.iter().find(|it| it.1 == there.id()).map(|it| *it.0);
