@@ -141,6 +141,8 @@ impl<F: Facts> Decider<'_, F> {
         mut frozen: BTreeSet<String>,
     ) -> Result<Action, F::Error> {
         self.list_frozen(&frozen);
+        // Their base entries must outlast the folders that they have left.
+        let waiting = &frozen | &self.options.waiting;
         frozen.extend(trees.blocked.iter().cloned());
         self.leave_out(trees, &frozen);
         self.leave_out_foreign(trees);
@@ -161,7 +163,7 @@ impl<F: Facts> Decider<'_, F> {
             let notice = Notice::CopyStaysLocal { name: file.name.clone() };
             self.out.notices.extend(has_conflict.then_some(notice));
         }
-        steps.withhold(&self.options.waiting);
+        steps.withhold(&waiting);
         out.saves = self.hold_open_documents(trees, &mut steps);
         self.hold_failed(&mut steps);
         self.pace_deletions(trees, &counted, &mut steps, &mut out);

@@ -10,6 +10,7 @@ use crate::decide::Decider;
 use crate::decision::Correction;
 use crate::facts::Facts;
 use crate::identify::departures::{Cause, Departure};
+use crate::identify::matching::is_backup_path;
 use crate::notes::MovedItem;
 use crate::step::Step;
 use crate::tree::{Trees, below, chain, changed_locally, is_within, rebased, split};
@@ -49,6 +50,13 @@ impl<'a> PathIndex<'a> {
         }
         missing
     }
+}
+
+/// Returns whether the user has moved the item too, so that another one has its path.
+fn has_moved_on(trees: &Trees, path: &str) -> bool {
+    let inode = trees.base[path].inode();
+    let mut places = trees.local.iter().filter(|it| inode.born != 0 && it.1.inode() == inode);
+    places.any(|(at, _)| at != path && !is_backup_path(at, path))
 }
 
 impl<F: Facts> Decider<'_, F> {
@@ -93,6 +101,7 @@ impl<F: Facts> Decider<'_, F> {
             let paths = missing.filter(|it| it.is_elsewhere).map(|it| it.path).filter(|path| {
                 changed.contains(path)
                     && trees.local.contains_key(*path)
+                    && !has_moved_on(trees, path)
                     && self.mounting.locate(path).0 == folder
             });
             found.extend(paths.map(str::to_owned));

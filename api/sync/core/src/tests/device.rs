@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use super::answers::{Answers, Disk, checksum};
-use super::model::{Content, Model, There, options};
+use super::model::{Content, Here, Model, There, options};
 use super::run::Failed;
 use crate::plan::crossings::split_mount;
 use crate::tree::below;
@@ -273,7 +273,9 @@ impl Device {
         for backup in &decision.take_backs {
             let (at, path) = how.locate(&backup.path);
             let to = join(&backup.folder, split(path).1);
-            if self.model.here.contains_key(&backup.folder) && !self.model.here.contains_key(&to) {
+            let is_folder =
+                matches!(self.model.here.get(&backup.folder), Some(Here::Folder { .. }));
+            if is_folder && !self.model.here.contains_key(&to) {
                 self.model.move_here(&format!("{}/{path}", mounts[at]), &to);
             }
         }

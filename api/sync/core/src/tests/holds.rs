@@ -345,3 +345,11 @@ fn a_drag_still_waits_if_a_deleted_file_takes_its_place_in_a_renamed_folder() {
     assert!(held(&round).contains(&("plan", Reason::Question)));
     assert!(!device.model.there.contains_key("0/plan"));
 }
+
+#[test]
+fn a_contested_move_still_waits_if_a_colleague_deletes_its_old_folder() {
+    let mut device = team();
+    let script = "mv docs/menu menu; write menu; their-mv docs/menu board/menu; their-rm docs";
+    assert!(held(&run(&mut device, script)).contains(&("menu", Reason::Question)));
+    assert!(!device.model.there.contains_key("0/menu"));
+}

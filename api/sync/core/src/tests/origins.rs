@@ -332,3 +332,15 @@ fn an_unsent_conflict_copy_stays_restricted_through_a_save() {
     device.sync();
     assert!(device.has_restrictions(&copy));
 }
+
+#[test]
+fn an_item_that_both_sides_took_out_of_a_moved_folder_is_not_doubled() {
+    let mut device = two_folders();
+    device.model.move_here("0/a", "1/a");
+    device.round(0);
+    run(&mut device, "their-mv ../1/a/note ../1/note; mv ../1/a/note note; mv pay ../1/a/note");
+    device.sync();
+    let contents =
+        Vec::from_iter(device.model.there.keys().filter_map(|it| device.model.content_there(it)));
+    assert_eq!(contents.len(), 3, "{}", device.model.listing_there());
+}
