@@ -13,6 +13,7 @@ use super::similarity::possible_successors;
 use crate::decide::Decider;
 use crate::decision::Notice;
 use crate::facts::Facts;
+use crate::notes::Mark;
 use crate::step::Step;
 use crate::tree::{Base, Remote, Trees, chain, join, split};
 
@@ -23,11 +24,17 @@ impl<F: Facts> Decider<'_, F> {
     /// Notes a departure in every synced folder, because a move may still take its inode to any.
     fn share(&mut self, departure: &Departure) {
         let departure = self.mounting.unmount(departure);
-        let restricted = Vec::from_iter(departure.ids().filter(|id| self.is_restricted(id)));
+        let marks = |id: &str| Vec::from_iter(self.notes.iter().filter_map(|it| it.marks.get(id)));
+        let mark = |id: &str| match marks(id).iter().all(|it| **it == Mark::Hidden) {
+            true => (id.to_owned(), Mark::Hidden),
+            false => (id.to_owned(), Mark::Assumed),
+        };
+        let restricted =
+            Vec::from_iter(departure.ids().filter(|id| self.is_restricted(id)).map(mark));
         for notes in &mut self.notes {
-            for id in &restricted {
+            for (id, mark) in &restricted {
                 if !notes.is_restricted(id) {
-                    notes.assume_restricted(id);
+                    notes.marks.insert(id.clone(), mark.clone());
                 }
             }
             if !notes.has_departure(&departure) {
@@ -45,11 +52,12 @@ impl<F: Facts> Decider<'_, F> {
     }
 
     /// Passes on the restricted departures whose inode is now in another synced folder: those that
-    /// the trees show, and the backups that were noted before.
+    /// the trees show, and the unsent files that were noted before.
     pub(super) fn share_carried(&mut self, trees: &Trees, mut departures: Vec<Departure>) {
         for (folder, notes) in self.notes.iter().enumerate().filter(|_| self.is_joint()) {
             let all = notes.departures.values().map(|it| &it.departure);
-            for it in all.filter(|it| it.cause == Cause::Superseded && notes.was_restricted(it)) {
+            let unsent = all.filter(|it| matches!(it.cause, Cause::Superseded | Cause::Unlinked));
+            for it in unsent.filter(|it| notes.was_restricted(it)) {
                 let path = self.mounting.mount(folder, &it.path).into_owned();
                 departures.extend((!it.path.is_empty()).then(|| Departure { path, ..it.clone() }));
             }

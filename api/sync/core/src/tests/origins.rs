@@ -344,3 +344,13 @@ fn an_item_that_both_sides_took_out_of_a_moved_folder_is_not_doubled() {
         Vec::from_iter(device.model.there.keys().filter_map(|it| device.model.content_there(it)));
     assert_eq!(contents.len(), 3, "{}", device.model.listing_there());
 }
+
+#[test]
+fn a_rescued_file_keeps_its_restrictions_if_it_is_dragged_on_before_it_was_sent() {
+    let mut device = two_folders();
+    device.pass.busy.extend(["pay", "note"].map(String::from));
+    run(&mut device, "mv pay a/p; sync; mv a/p pay; mv a/note note; their-rm a");
+    device.model.move_here("0/pay", "1/p");
+    device.model.move_here("0/note", "1/n");
+    assert_eq!(declared(&device.round(1)), "n unknown, p restricted");
+}
