@@ -135,6 +135,11 @@ impl<'a> Matching<'a> {
         self.found.iter().map(|(local, base)| (*local, *base))
     }
 
+    /// Whether a save left this local file as the backup of a known item.
+    pub(crate) fn is_backup(&self, local: &str) -> bool {
+        self.backups.contains(local)
+    }
+
     pub(crate) fn is_missing(&self, base: &str) -> bool {
         self.missing.contains(base)
     }

@@ -248,7 +248,8 @@ impl<F: Facts> Decider<'_, F> {
             });
             // An inode that comes from another item must stay new, so that its upload is traced.
             let is_own = former.get(&now.stamp.inode).is_none_or(|id| *id == was.id);
-            if (local != path && is_waiting
+            let is_secret = !is_own && self.is_restricted(former[&now.stamp.inode]);
+            if (local != path && is_waiting && !is_secret
                 || is_own && (local != path || here.contains(&was.stamp.inode)))
                 && let Some((folder, path)) = self.mounting.locate_synced(path)
             {

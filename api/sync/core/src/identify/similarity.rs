@@ -122,7 +122,7 @@ pub(crate) fn possible_successors<'a>(
 ) -> impl Iterator<Item = (&'a Departure, (&'a BaseFile, Vec<&'a str>))> {
     let trees = matching.trees;
     let new = trees.local.iter().filter_map(|(path, local)| match local {
-        Local::File(file) if matching.base_of(path).is_none() => {
+        Local::File(file) if matching.base_of(path).is_none() && !matching.is_backup(path) => {
             let above = ancestors(path).filter_map(|it| matching.base_of(it));
             let folders = Vec::from_iter(above.map(|it| trees.base[it].id()));
             Some((path.as_str(), file.stamp.size, folders))
@@ -141,7 +141,8 @@ pub(crate) fn possible_successors<'a>(
         });
         let mut paths = Vec::from_iter(fitting.map(|it| it.0));
         paths.sort_by_key(|path| split(path).0 != split(&departure.path).0);
-        (!paths.is_empty()).then_some((departure, (was, paths)))
+        // A detached entry has no content on the server.
+        (!paths.is_empty() && !was.id.is_empty()).then_some((departure, (was, paths)))
     })
 }
 

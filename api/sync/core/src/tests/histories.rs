@@ -464,3 +464,12 @@ fn short_histories_on_four_items_keep_content_ids_and_readers() {
     let history = |at: usize| [1, count, count * count].map(|unit| all[at / unit % count]).into();
     check_all((0..total).step_by(step.unwrap()).map(|at| (SMALL, history(at))));
 }
+
+#[test]
+fn a_deleted_restricted_file_stays_restricted_wherever_it_is_dragged() {
+    use Kind::{Delete, Move, Rename, Swap, TheirDeletion, TheirRename};
+    let over = vec![(Rename, 3, 11), (TheirDeletion, 1, 7), (Swap, 11, 1), (Delete, 8, 6)];
+    let into = vec![(TheirDeletion, 0, 11), (Delete, 1, 4), (Move, 1, 3), (Move, 8, 5)];
+    let into = [into, vec![(TheirRename, 5, 0)]].concat();
+    check_all([(LAYOUTS[2], over), (LAYOUTS[1], into)].into_iter());
+}

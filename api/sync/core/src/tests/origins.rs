@@ -354,3 +354,11 @@ fn a_rescued_file_keeps_its_restrictions_if_it_is_dragged_on_before_it_was_sent(
     device.model.move_here("0/note", "1/n");
     assert_eq!(declared(&device.round(1)), "n unknown, p restricted");
 }
+
+#[test]
+fn the_backup_of_another_file_is_no_successor_of_a_similar_one() {
+    let mut device = team();
+    let script = "save-as pay docs/like; sync; rm pay; mv docs/like docs/like~; write docs/like";
+    run(&mut device, script);
+    assert!(!device.has_restrictions("0/docs/like~"));
+}
