@@ -68,7 +68,15 @@ impl<F: Facts> Decider<'_, F> {
         let left_at = self.notes.iter().flat_map(|it| BTreeMap::clone(&it.left_at)).collect();
         trees.moved_from = self.facts.moved_from(trees, &left_at);
         let (pairs, mut copies) = (possible_copies(trees, &self.options), self.saved_since(trees));
+        // Once a save is recorded, only the notes know whose backup a file is.
+        let records = self.notes.iter().flat_map(|it| it.recent(Cause::Superseded));
+        let backups = records.take_while(|_| !pairs.is_empty()).map(|it| &it.departure.base);
+        let backups = BTreeMap::from_iter(backups.map(|it| (it.inode(), it.id())));
         for (local, base) in pairs {
+            let owner = backups.get(&trees.local[&local].inode());
+            if owner.is_some_and(|id| *id != trees.base[&base].id()) {
+                continue;
+            }
             // Between folders, equal content counts only with an equal name, and not for what may
             // have been removed from a one-off copy long ago.
             let folder = self.mounting.locate(&base).0;

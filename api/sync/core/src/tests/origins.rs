@@ -362,3 +362,12 @@ fn the_backup_of_another_file_is_no_successor_of_a_similar_one() {
     run(&mut device, script);
     assert!(!device.has_restrictions("0/docs/like~"));
 }
+
+#[test]
+fn the_backup_of_another_file_is_no_move_of_an_equal_one() {
+    let mut device = team();
+    run(&mut device, "cp docs/menu like; sync; mv like like.bak");
+    let id = device.model.there["0/docs/menu"].id().to_owned();
+    run(&mut device, "write like; rm docs/menu");
+    assert!(device.model.there.values().all(|it| it.id() != id));
+}
