@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 pub use self::departures::DepartureRecord;
 pub(crate) use self::departures::SAVE_MS;
 use self::table::{Stored, Table};
+use crate::names::CONFLICT_MARK;
 use crate::tree::{Inode, split};
 
 /// How long the note of a conflict copy lasts while no file has its name, in milliseconds.
@@ -137,6 +138,14 @@ impl Notes {
     pub fn add_conflict(&mut self, original: &str, copy: &str) {
         self.conflicts
             .insert(split(copy).1.to_owned(), (split(original).1.to_owned(), self.now_ms));
+    }
+
+    /// Follows a conflict copy to the name that the server chose, which may have another time.
+    pub(crate) fn follow_conflict(&mut self, from: &str, to: &str) {
+        let is_copy = split(to).1.contains(CONFLICT_MARK);
+        if let Some(original) = self.original_of(from).filter(|_| is_copy).map(str::to_owned) {
+            self.add_conflict(&original, to);
+        }
     }
 
     /// Records that conflict copies were made before these notes began.

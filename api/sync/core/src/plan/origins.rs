@@ -72,6 +72,7 @@ impl<F: Facts> Decider<'_, F> {
                 Step::KeepBeside { from, to } | Step::MoveLocal { wanted: Some(from), to, .. } => {
                     notes.add_conflict(from, to);
                 }
+                Step::MoveLocal { from, to, .. } => notes.follow_conflict(from, to),
                 Step::MakeRemoteFolder { path } => new_folders.extend([path.as_str()]),
                 _ => {}
             }

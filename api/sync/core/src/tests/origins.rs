@@ -83,6 +83,18 @@ fn only_a_copy_that_sync_made_is_sent_as_a_conflict() {
 }
 
 #[test]
+fn a_conflict_copy_stays_one_under_the_servers_name_but_not_under_a_colleagues() {
+    for (name, original) in [("menu (conflict of 99)", Some("menu")), ("lunch", None)] {
+        let mut device = team();
+        run(&mut device, "their-write docs/menu; write docs/menu");
+        let copy = device.model.there.keys().find(|it| it.contains("conflict")).unwrap().clone();
+        device.model.move_there(&copy, &format!("0/docs/{name}"));
+        device.sync();
+        assert_eq!(device.notes(0).original_of(name), original);
+    }
+}
+
+#[test]
 fn a_deleted_file_returns_with_its_id_if_it_has_an_edit_or_was_being_saved() {
     for (script, path) in [
         ("their-rm pay; write pay", "0/pay"),
