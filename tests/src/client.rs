@@ -101,7 +101,8 @@ impl Client {
         &self.token
     }
 
-    fn command(&self, arguments: &[&str]) -> Command {
+    /// Returns a command that has not been started.
+    pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(&self.program);
         command
             .args(arguments)

@@ -85,7 +85,11 @@ impl Scene {
 
     /// Returns whether a link's old address gives the file without a password.
     fn is_open(&self, number: usize) -> bool {
-        let url = format!("{}/index.php/s/{}/download", self.target.server.url, TOKENS[number]);
+        self.delivers(&format!("/index.php/s/{}/download", TOKENS[number]))
+    }
+
+    fn delivers(&self, path: &str) -> bool {
+        let url = format!("{}{path}", self.target.server.url);
         let _ = rustls::crypto::ring::default_provider().install_default();
         let text = async { reqwest::get(url).await.expect("a response").text().await };
         let text = self.target.runtime.block_on(text);
@@ -169,4 +173,18 @@ fn a_kill_doubles_no_comment_and_leaves_no_link_that_the_source_has_ended() {
     assert_eq!(scene.texts(), ["Once"]);
     scene.target.pass(&scene.source, 0);
     assert_eq!(scene.texts(), ["Once"]);
+}
+
+#[test]
+fn direct_links_deliver_unless_the_link_has_a_password() {
+    let of_folder = with(link(2), "item", "A");
+    let scene = Scene::new(vec![link(0), with(link(1), "password_hash", HASH), of_folder]);
+    scene.target.pass(&scene.source, 0);
+    for address in ["/s/@/preview", "/index.php/s/@/preview", "/public.php/dav/files/@/?accept=zip"]
+    {
+        let delivers = |number: usize| scene.delivers(&address.replace('@', TOKENS[number]));
+        assert_eq!([0, 1].map(delivers), [true, false], "{address}");
+    }
+    let name = scene.target.items("A")[0]["path"].as_str().expect("a path").to_owned();
+    assert!(scene.delivers(&format!("/public.php/dav/files/{}{name}", TOKENS[2])));
 }

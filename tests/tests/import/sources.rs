@@ -10,9 +10,10 @@ use std::time::{Duration, UNIX_EPOCH};
 use serde_json::{Value, json};
 use tests::{Client, Ran, free_port, tree, wait};
 
-use super::support::{ANN, Target};
+use super::support::{ANN, Target, tree_of};
 
 const HOST: &str = "127.0.0.1";
+const CLOUD_DRIVES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/programs/serve_cloud_drives.py");
 const KEY_ID: &str = "GK0123456789abcdef01234567";
 const MAP: &str = "Folder;Owner;Share;Readers\r\nteam;;Sales;ann@example.org\r\n\
                    homes/ann;ann@example.org;;\r\n";
@@ -243,6 +244,37 @@ fn an_s3_remote_arrives_and_later_passes_carry_its_changes() {
     ));
     let publish = || drop(succeed(site.rclone(&["sync", "source", "old:files"])));
     site.check_passes(["rclone", "old:files"], true, &publish);
+}
+
+#[test]
+fn shortcuts_forms_and_notebooks_are_reported_and_not_copied() {
+    let token = r#"token = {"access_token": "none", "expiry": "2100-01-01T00:00:00Z"}"#;
+    let [menu, minutes] = [("plans/menu.txt", "menu"), ("Minutes.docx", "minutes")];
+    let hidden = ["team/Broken", "team/Salaries", "team/plans/Loop", "team/plans/Pay"];
+    let hidden = [&hidden[..], &["team/plans/Survey"]].concat();
+    for (settings, files, hidden) in [
+        ("type = drive", &[menu, minutes][..], &hidden[..]),
+        ("type = onedrive\ndrive_id = d\ndrive_type = business", &[menu], &["team/plans/Notebook"]),
+    ] {
+        let (site, port) = (Site::new(), free_port(HOST));
+        let operator = &site.target.operator;
+        site.configure_rclone(&format!("{settings}\n{token}"));
+        let key = "req -x509 -newkey ed25519 -nodes -subj /CN=drive -keyout key -out certificate";
+        Ran::of(Command::new("openssl").args(key.split(' ')).current_dir(operator.home()));
+        let mut serve = Command::new("python3");
+        serve.args([CLOUD_DRIVES, &port.to_string(), "certificate", "key"]);
+        let _service = Service::start(serve.current_dir(operator.home()), port);
+        for words in ["rclone old: --map=map.csv --output=manifest", "run manifest --report=out"] {
+            let mut command = operator.command(&["import"]);
+            command.args(words.split(' ')).env("HTTPS_PROXY", format!("http://{HOST}:{port}"));
+            let ran = Ran::of(command.env("RCLONE_NO_CHECK_CERTIFICATE", "true"));
+            assert_eq!(ran.code, Some(0), "{ran:?}");
+        }
+        assert_eq!(site.target.tree("Sales"), tree_of(&[files, &[("plans/", "")]].concat()));
+        let report = fs::read_to_string(operator.path("out/report.csv")).unwrap();
+        let paths = report.lines().filter_map(|line| line.split(',').nth(1));
+        assert_eq!(Vec::from_iter(paths.filter(|it| it.starts_with("team/"))), hidden, "{report}");
+    }
 }
 
 #[test]

@@ -76,7 +76,7 @@ pub fn routes() -> Router<ApiState> {
 /// Whether a request's path belongs to the link page.
 #[inline]
 pub fn is_page_path(path: &str) -> bool {
-    path.starts_with("/share/") || path.starts_with("/s/") || path.starts_with("/index.php/s/")
+    ["/share/", "/s/", "/index.php/s/", "/public.php/"].iter().any(|it| path.starts_with(it))
 }
 
 /// A request for a page of one link.

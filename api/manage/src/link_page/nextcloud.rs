@@ -10,7 +10,7 @@ use axum::extract::{Path, State};
 use axum::response::{Redirect, Response};
 use axum::routing::get;
 use http::{HeaderMap, Method, Uri};
-use percent_encoding::utf8_percent_encode;
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 
 use super::{KEY_ESCAPES, Visit, content};
@@ -25,6 +25,23 @@ pub(super) fn routes() -> Router<ApiState> {
         .route("/index.php/s/{key}/", redirect.of(get(to_short_form)))
         .route("/index.php/s/{key}/download", redirect.of(get(to_short_form)))
         .route("/index.php/s/{key}/download/{name}", redirect.of(get(to_short_form)))
+        .route("/s/{key}/preview", redirect.of(get(to_download)))
+        .route("/index.php/s/{key}/preview", redirect.of(get(to_download)))
+        .route("/public.php/dav/files/{key}", redirect.of(get(to_download)))
+        .route("/public.php/dav/files/{key}/", redirect.of(get(to_download)))
+        .route("/public.php/dav/files/{key}/{*path}", redirect.of(get(to_download)))
+}
+
+/// Redirects a direct link, which may name an item below the linked folder.
+async fn to_download(
+    State(state): State<ApiState>,
+    Path(parts): Path<Vec<String>>,
+) -> Result<Redirect, ApiError> {
+    let key = parts.first().ok_or_else(|| ApiError::new(ErrorCode::NotFound, ""))?;
+    let key = utf8_percent_encode(key, KEY_ESCAPES);
+    let path = parts.get(1).map(|path| utf8_percent_encode(path, NON_ALPHANUMERIC));
+    let query = path.map(|path| format!("?path={path}")).unwrap_or_default();
+    Ok(Redirect::to(&format!("{}/s/{key}/download{query}", state.path_prefix())))
 }
 
 /// Redirects to `/s/{key}` or its download, because a session's cookie applies only there. The name

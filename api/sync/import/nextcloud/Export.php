@@ -132,6 +132,10 @@ final class Export
     {
         $uid = People::id($user);
         $id = "home:$uid";
+        if ($this->people->isGuest($user)) {
+            $this->skipHomeOfGuest($uid);
+            return;
+        }
         $this->manifest->write('share', ['id' => $id, 'kind' => 'personal', 'owner' => $uid]);
         $data = "{$this->installation->dataDirectory}/";
         $home = rtrim($this->people->preference($user, 'user_ldap/homePath') ?: "$data$uid", '/');
@@ -157,6 +161,17 @@ final class Export
         $root->users = [$user => Permissions::ALL | Permissions::MANAGE];
         $this->tree->write($root);
         $this->skipTrash($uid, $this->tree->find($storage, 'files_trashbin/files'));
+    }
+
+    /** A guest has no personal share in ScaiDrive, and by default no quota in Nextcloud. */
+    private function skipHomeOfGuest(string $uid): void
+    {
+        foreach (["home::$uid", "object::user:$uid"] as $storage) {
+            $home = $this->tree->find($this->takeStorage($storage) ?? -1, 'files');
+            if ($this->countChildren($home) > 0) {
+                $this->manifest->skip($uid, "The guest's own files stay behind.", "home:$uid");
+            }
+        }
     }
 
     private function writeTeamFolder(Row $folder): void
@@ -195,8 +210,8 @@ final class Export
         $sql = 'SELECT * FROM {group_folders_groups} WHERE folder_id = ? ORDER BY applicable_id';
         foreach ($this->database->rows($sql, [$number]) as $row) {
             $principal = $row->text('circle_id') === ''
-                ? $this->people->find('group', $row->text('group_id'))
-                : $this->people->find('circle', $row->text('circle_id'));
+                ? $this->findMember($root, 'group', $row->text('group_id'))
+                : $this->findMember($root, 'circle', $row->text('circle_id'));
             if ($principal === null) {
                 continue;
             }
@@ -211,7 +226,7 @@ final class Export
         $sql = 'SELECT * FROM {group_folders_manage} WHERE folder_id = ?';
         foreach ($this->database->rows($sql, [$number]) as $row) {
             $type = $row->text('mapping_type');
-            $managers[] = $this->people->find($type, $row->text('mapping_id')) ?? '';
+            $managers[] = $this->findMember($root, $type, $row->text('mapping_id')) ?? '';
         }
         foreach ($root->hasRules ? $managers : [] as $principal) {
             $root->managers += array_fill_keys($this->people->members($principal), true);
@@ -220,6 +235,17 @@ final class Export
             }
         }
         ksort($root->managers);
+    }
+
+    /** Returns a member or manager of a team folder. Reports a group with unknown members. */
+    private function findMember(Root $root, string $type, string $id): ?string
+    {
+        $group = $this->people->unknownGroup($type, $id);
+        if ($group !== null) {
+            $reason = "The members of the group $group are unknown, so they get no access from it.";
+            $this->manifest->skip($root->name, $reason);
+        }
+        return $this->people->find($type, $id);
     }
 
     /** Nextcloud stores the MD5 sum of an id that is longer than its column. */
@@ -240,12 +266,16 @@ final class Export
         return $storage;
     }
 
-    private function skipTrash(string $path, ?Row $trash): void
+    private function countChildren(?Row $folder): int
     {
         $sql = 'SELECT COUNT(*) AS items FROM {filecache} WHERE parent = ?';
-        $count = $trash === null
-            ? 0
-            : $this->database->first($sql, [$trash->int('fileid')])?->int('items');
+        $row = $folder === null ? null : $this->database->first($sql, [$folder->int('fileid')]);
+        return $row?->int('items') ?? 0;
+    }
+
+    private function skipTrash(string $path, ?Row $trash): void
+    {
+        $count = $this->countChildren($trash);
         if ($count > 0) {
             $this->manifest->skip($path, "The trash stays behind. Items in it: $count.");
         }
@@ -266,6 +296,8 @@ final class Export
             "SELECT uid AS path FROM {twofactor_providers}
                 WHERE enabled = 1 AND provider_id <> 'backup_codes'"
                 => 'The second factor stays behind. The user must set one up again.',
+            "SELECT owner_user_id AS path FROM {sharing_share} WHERE state = 'active'"
+                => "Shares that exist only in Nextcloud's unified sharing stay behind.",
             'SELECT uid AS path FROM {group_admin}'
                 => 'The role of group administrator stays behind.',
             "SELECT userid AS path FROM {properties} WHERE propertypath LIKE 'files/%'"

@@ -7,7 +7,8 @@ namespace ScaiDrive\Nextcloud;
 /** Nextcloud's version and configuration, which are the only PHP files that the export loads. */
 final class Installation
 {
-    private const TESTED_MAJOR_VERSION = 33;
+    private const FIRST_MAJOR_VERSION = 28;
+    private const LAST_MAJOR_VERSION = 35;
 
     /** The configuration of Nextcloud's container image reads this as `OC::$SERVERROOT`. */
     public static string $SERVERROOT = '';
@@ -68,12 +69,13 @@ final class Installation
         $major = $release->nested('OC_Version')->int('0');
         $name = ucfirst($release->text('vendor', 'version')) . ' '
             . $release->text('OC_VersionString', 'unknown');
-        $tested = self::TESTED_MAJOR_VERSION;
-        if (!$allowsUntested && ($major !== $tested || $release->text('vendor') !== 'nextcloud')) {
+        [$first, $last] = [self::FIRST_MAJOR_VERSION, self::LAST_MAJOR_VERSION];
+        $isKnown = $major >= $first && $major <= $last && $release->text('vendor') === 'nextcloud';
+        if (!$allowsUntested && !$isKnown) {
             throw new \RuntimeException(
-                "This is $name, and the exporter knows Nextcloud $tested. Other versions may store "
-                . 'permissions differently. Upgrade an older Nextcloud, or add --untested-version '
-                . 'and check who has access after the import.'
+                "This is $name, and the exporter knows Nextcloud $first to $last. Other versions "
+                . 'may store permissions differently. Upgrade an older Nextcloud, or add '
+                . '--untested-version and check who has access after the import.'
             );
         }
         if ($this->config->text('instanceid') === '' || $this->config->text('version') === '') {

@@ -28,8 +28,11 @@ final class Links
         $passwordEnd = $hash === null ? null : $share->time('password_expiration_time');
         $end = min($share->time('expiration') ?? PHP_INT_MAX, $passwordEnd ?? PHP_INT_MAX);
         $downloads = $this->downloadsLeft($share);
+        $unknown = $this->people->firstUnknown($this->groupsWithoutLinks());
         $problem = match (true) {
             !$this->allowsLinks($share, $owner) => 'is inactive, because links are switched off.',
+            $unknown !== null => "may be inactive: links are switched off for the group $unknown, "
+                . 'whose members are unknown. Remove it from that setting, and export again.',
             $share->text('token') === '' => 'has no address.',
             ($bits & (Permissions::READ | Permissions::CREATE)) === 0 => 'allows nothing.',
             $share->int('password_by_talk') !== 0 => 'needs a video call, which ScaiDrive lacks.',
@@ -82,12 +85,18 @@ final class Links
         return $share->int('share_type') === self::MAIL && $fits ? $title : null;
     }
 
+    /** @return array<mixed> */
+    private function groupsWithoutLinks(): array
+    {
+        $setting = $this->database->setting('core/shareapi_allow_links_exclude_groups');
+        return Row::decode($setting)->values;
+    }
+
     private function allowsLinks(Row $share, string $owner): bool
     {
-        $excluded = $this->database->setting('core/shareapi_allow_links_exclude_groups');
         $groups = $this->people->groupIds($owner);
         return $this->database->isOn('core/shareapi_allow_links', true)
-            && array_intersect($groups, Row::decode($excluded)->values) === []
+            && array_intersect($groups, $this->groupsWithoutLinks()) === []
             && ($share->int('share_type') !== self::MAIL
                 || $this->database->isOn('sharebymail/enabled', true));
     }

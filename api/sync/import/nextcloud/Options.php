@@ -16,7 +16,7 @@ final class Options
           --credentials FILE  With --webdav: the importer's file of LOGIN:APP-PASSWORD lines
           --logins            Print the logins that this file needs, instead of a manifest
           --allow-downloads   Carry shares that forbid downloads as shares that allow them
-          --untested-version  Export a version of Nextcloud that this script was not tested with
+          --untested-version  Export a version of Nextcloud that this script does not know
 
         The manifest holds password hashes and the addresses of public links. Keep it private.
 

@@ -12,9 +12,14 @@ namespace ScaiDrive\Nextcloud;
  */
 final class People
 {
-    private const CIRCLE_OF_USER = 1;
     private const CIRCLE_OF_GROUP = 2;
+    private const TEAM = 16;
+    /** Apps create teams too, for example through SCIM. */
     private const FIRST_CIRCLE_OF_APP = 10000;
+    /** The flag of a circle that stands for one user, address or app. */
+    private const IS_SINGLE = 1;
+    /** A member of a team that is a user, a group or another team. */
+    private const LOCAL_MEMBER_TYPES = [1, 2, 16];
 
     /** @var array<string, Row> The name, the password and the preferences of each user. */
     private array $users = [];
@@ -26,11 +31,14 @@ final class People
     private array $aliases = [];
     /** @var array<string, string> The groups from LDAP, each with the UUID of its entry. */
     private array $directoryIds = [];
+    /** @var list<array{string, string}> The teams' members who have no account, with the team. */
+    private array $outsiders = [];
 
     public function __construct(private readonly Database $database)
     {
         $this->loadUsers();
         $this->loadGroups();
+        $this->loadVirtualGroups();
         $this->loadTeams();
     }
 
@@ -68,6 +76,17 @@ final class People
         return isset($this->members[$principal]) ? $principal : null;
     }
 
+    /**
+     * Returns the id of a group whose members are unknown. Any app can provide groups, and need
+     * not store them. Users and teams are always in the database.
+     */
+    public function unknownGroup(string $type, string $id): ?string
+    {
+        [$type, $id] = explode(':', $this->aliases["$type:$id"] ?? "$type:$id", 2);
+        $isKnown = $type === 'user' || $type === 'circle' || isset($this->members["$type:$id"]);
+        return $isKnown ? null : $id;
+    }
+
     /** @return list<string> The users of a group or team, or the user alone. */
     public function members(string $principal): array
     {
@@ -99,6 +118,11 @@ final class People
         return $this->users[$user]->text($name);
     }
 
+    public function isGuest(string $user): bool
+    {
+        return $this->preference($user, 'guest') !== '';
+    }
+
     public function isDisabled(string $user): bool
     {
         return in_array($this->preference($user, 'core/enabled'), ['false', '0'], true)
@@ -115,6 +139,17 @@ final class People
             }
         }
         return $ids;
+    }
+
+    /**
+     * Returns the first of a setting's groups whose members are unknown.
+     *
+     * @param array<mixed> $ids
+     */
+    public function firstUnknown(array $ids): ?string
+    {
+        $unknown = array_map(fn (mixed $id): ?string => $this->unknownGroup('group', "$id"), $ids);
+        return array_values(array_filter($unknown))[0] ?? null;
     }
 
     public function write(Manifest $manifest): void
@@ -134,10 +169,13 @@ final class People
                 'password_hash' => $hash,
                 'quota_bytes' => $this->quota($row),
                 'is_disabled' => $this->isDisabled($user),
+                'is_guest' => $this->isGuest($user) ?: null,
                 'is_admin' => $this->includes('group:admin', $user),
                 'language' => $row->textOrNull('core/lang'),
             ]);
-            if ($isInvited) {
+            if ($this->isGuest($user)) {
+                continue;
+            } elseif ($isInvited) {
                 $reason = 'The user was invited by mail, and has not chosen a password yet.';
                 $manifest->skip(self::id($user), $reason);
             } elseif ($hash === null) {
@@ -156,6 +194,10 @@ final class People
                 'is_from_directory' => $this->isFromDirectory($group) ?: null,
                 'directory_id' => ($this->directoryIds[$group] ?? '') ?: null,
             ]);
+        }
+        foreach ($this->outsiders as [$team, $member]) {
+            $reason = "The member $member has no account here, and loses the team's access.";
+            $manifest->skip("Team {$this->name($team)}", $reason);
         }
     }
 
@@ -183,6 +225,10 @@ final class People
         foreach ($this->database->all('accounts') as $row) {
             $name = Row::decode($row->text('data'))->nested('displayname')->text('value');
             $users["user:{$row->text('uid')}"] = ['name' => $name];
+        }
+        foreach ($this->database->all('guests_users') as $row) {
+            $users["user:{$row->text('uid')}"]
+                = ['name' => $row->text('displayname'), 'guest' => 1];
         }
         foreach ($this->database->all('users') as $row) {
             $users["user:{$row->text('uid')}"]
@@ -217,6 +263,12 @@ final class People
             'SELECT owncloud_name AS gid FROM {ldap_group_mapping}'
                 => 'SELECT groupid AS gid, userid AS uid FROM {ldap_group_membership}',
         ];
+        // With accounts from another service, the SAML app's tables do not say who is a member.
+        $setting = 'user_saml/general-require_provisioned_account';
+        if ($this->hasApp('user_saml') && !$this->database->isOn($setting, false)) {
+            $sources['SELECT gid, displayname FROM {user_saml_groups}']
+                = 'SELECT gid, uid FROM {user_saml_group_members}';
+        }
         foreach ($sources as $groups => $members) {
             foreach ($this->database->rows("$groups ORDER BY 1") as $row) {
                 $name = $row->textOrNull('displayname') ?? $row->text('gid');
@@ -232,6 +284,24 @@ final class People
         }
     }
 
+    /** Two apps compute a group, and store nothing. */
+    private function loadVirtualGroups(): void
+    {
+        $guests = $this->hasApp('guests') ? array_filter($this->users(), $this->isGuest(...)) : [];
+        if ($this->hasApp('guests')) {
+            $this->addGroup('group:guest_app', 'Guests', $guests);
+        }
+        if ($this->hasApp('group_everyone')) {
+            $left = $this->database->isOn('group_everyone/exclude_guests', false) ? $guests : [];
+            $this->addGroup('group:everyone', 'Everyone', array_diff($this->users(), $left));
+        }
+    }
+
+    private function hasApp(string $app): bool
+    {
+        return $this->database->isOn("$app/enabled", false);
+    }
+
     private function loadTeams(): void
     {
         if (!$this->database->isOn('circles/enabled', true)) {
@@ -240,17 +310,15 @@ final class People
         foreach ($this->database->rows('SELECT * FROM {circles_circle} ORDER BY id') as $row) {
             $circle = "circle:{$row->text('unique_id')}";
             $source = $row->int('source');
+            $isTeam = $source === self::TEAM || $source >= self::FIRST_CIRCLE_OF_APP;
             if ($source === self::CIRCLE_OF_GROUP) {
                 $this->aliases[$circle] = $row->text('name');
-            } elseif ($source !== self::CIRCLE_OF_USER && $source < self::FIRST_CIRCLE_OF_APP) {
+            } elseif ($isTeam && ($row->int('config') & self::IS_SINGLE) === 0) {
                 $this->addGroup($circle, $row->textOrNull('display_name') ?? $row->text('name'));
             }
         }
-        // A member from another server can have the id of a local user.
-        $sql = "SELECT DISTINCT single_id, user_id FROM {circles_member}
-            WHERE user_type = 1 AND COALESCE(instance, '') = ''";
-        foreach ($this->database->rows($sql) as $row) {
-            $this->aliases["circle:{$row->text('single_id')}"] = "user:{$row->text('user_id')}";
+        foreach ($this->database->all('circles_member') as $row) {
+            $this->loadTeamMember($row);
         }
         // This table includes the members of nested teams and groups.
         $sql = 'SELECT circle_id, single_id FROM {circles_membership} WHERE level > 0';
@@ -260,10 +328,27 @@ final class People
         }
     }
 
-    private function addGroup(string $group, string $name): void
+    private function loadTeamMember(Row $row): void
+    {
+        [$id, $type] = [$row->text('user_id'), $row->int('user_type')];
+        [$team, $server] = ["circle:{$row->text('circle_id')}", $row->text('instance')];
+        // A member from another server can have the id of a local user.
+        if ($type === 1 && $server === '') {
+            $this->aliases["circle:{$row->text('single_id')}"] = "user:$id";
+        }
+        $isLocal = $server === '' && in_array($type, self::LOCAL_MEMBER_TYPES, true);
+        $isPerson = $type < self::FIRST_CIRCLE_OF_APP && $row->int('level') > 0;
+        if (!$isLocal && $isPerson && isset($this->groupNames[$team])) {
+            $name = $row->textOrNull('cached_name') ?? $id;
+            $this->outsiders[] = [$team, $server === '' ? $name : "$name of $server"];
+        }
+    }
+
+    /** @param array<string> $users */
+    private function addGroup(string $group, string $name, array $users = []): void
     {
         $this->groupNames[$group] ??= $name;
-        $this->members[$group] ??= [];
+        $this->members[$group] = ($this->members[$group] ?? []) + array_fill_keys($users, true);
     }
 
     private function addMember(string $group, string $user): void

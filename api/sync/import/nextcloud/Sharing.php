@@ -16,13 +16,19 @@ final class Sharing
     private const PLACEMENT_TYPES = [11, 13];
     /** The trash of a home, and those of team folders in the older and the newer layout. */
     private const TRASH = '~^(files_trashbin/|__groupfolders/trash/|trash/[^/]+\.d\d+(/|$))~';
+    /** Any other column of a share may hold a restriction, such as a one-time password. */
+    private const COLUMNS = [
+        'id', 'share_type', 'share_with', 'password', 'uid_owner', 'uid_initiator', 'parent',
+        'item_type', 'item_source', 'item_target', 'file_source', 'file_target', 'permissions',
+        'stime', 'accepted', 'expiration', 'token', 'mail_send', 'share_name', 'password_by_talk',
+        'note', 'hide_download', 'label', 'attributes', 'password_expiration_time', 'reminder_sent',
+    ];
 
     /** @var array<int, list<Row>> The shares of each file id that the export has not reached. */
     private array $shares = [];
     /** @var array<int, array<string, Row>> Each member's state of a group's or team's share. */
     private array $states = [];
-    /** @var array<int, array<string, array{int, int}>> Masks and allowed bits, by file id. */
-    private array $rules = [];
+    private readonly Rules $rules;
     /** @var array<string, bool> */
     private array $sharingBans = [];
 
@@ -45,14 +51,7 @@ final class Sharing
                 $this->shares[$row->int('file_source')][] = $row;
             }
         }
-        foreach ($database->rows('SELECT * FROM {group_folders_acl} ORDER BY acl_id') as $row) {
-            $principal = $people->find($row->text('mapping_type'), $row->text('mapping_id'));
-            if ($principal !== null) {
-                $mask = $row->int('mask') & Permissions::ALL;
-                $allowed = $row->int('permissions') & $mask;
-                $this->rules[$row->int('fileid')][$principal] = [$mask, $allowed];
-            }
-        }
+        $this->rules = new Rules($database, $people);
     }
 
     /** Returns the share's setting for downloads: allowed, forbidden, or null if it has none. */
@@ -70,7 +69,7 @@ final class Sharing
     /** Returns the access of members to an item, given that to its parent. */
     public function applyRules(Row $entry, Access $access): Access
     {
-        $rules = $this->rules[$entry->int('fileid')] ?? [];
+        $rules = $this->rules->of($entry, $access->root);
         return $rules === [] ? $access : $access->withRules($rules);
     }
 
@@ -81,7 +80,8 @@ final class Sharing
         $item = $root->itemId($entry);
         $shares = $this->shares[$entry->int('fileid')] ?? [];
         unset($this->shares[$entry->int('fileid')]);
-        $rules = $root->hasRules ? $this->rules[$entry->int('fileid')] ?? [] : [];
+        $rules = $this->rules->of($entry, $root);
+        $this->rules->report($entry, $root, $this->manifest);
         if ($shares === [] && $rules === [] && $item !== $root->id) {
             return $access;
         }
@@ -146,11 +146,14 @@ final class Sharing
         $sharer = "user:{$share->text('uid_owner')}";
         $initiator = $this->people->find('user', $share->text('uid_initiator')) ?? $sharer;
         $limit = self::isLink($share) ? $access->direct($sharer) : $access->ofSharer($sharer);
+        $unknown = array_diff(array_keys(array_filter($share->values)), self::COLUMNS);
         $problem = match (true) {
             ($share->time('expiration') ?? PHP_INT_MAX) <= time() => 'has expired.',
             in_array($type, self::FEDERATED_TYPES, true) => 'is federated with another server.',
             !isset(self::RECIPIENT_TYPES[$type]) && !self::isLink($share)
                 => 'belongs to another app, such as Talk or Deck.',
+            $unknown !== []
+                => 'has a setting that ScaiDrive does not know: ' . implode(', ', $unknown) . '.',
             !$this->database->isOn('files_sharing/enabled', true),
             !$this->database->isOn('core/shareapi_enabled', true)
                 => 'is inactive, because sharing is switched off.',
@@ -228,7 +231,7 @@ final class Sharing
     private function checkGrant(Row $share, string $path): bool
     {
         if ($this->principal($share) === '') {
-            $this->skip($share, $path, 'is for a user, group or team that does not exist.');
+            $this->skip($share, $path, 'is for a user, group or team that is unknown or deleted.');
             return false;
         }
         if (self::downloadSetting($share) === false) {
@@ -337,7 +340,8 @@ final class Sharing
         $groups = $this->people->groupIds($user);
         return $this->sharingBans[$user] = $mode === 'allow'
             ? array_intersect($groups, $listed) === []
-            : $groups !== [] && array_diff($groups, $listed) === [];
+            : ($groups !== [] || $this->people->firstUnknown($listed) !== null)
+                && array_diff($groups, $listed) === [];
     }
 
     private function skip(Row $share, string $path, string $problem): void

@@ -7,7 +7,7 @@
 const OPENING: &str = "<?php\n\ndeclare(strict_types=1);\n";
 
 /// The command line comes first for readers, and the code that runs comes last.
-const FILES: [&str; 15] = [
+const FILES: [&str; 16] = [
     include_str!("../nextcloud/Options.php"),
     include_str!("../nextcloud/Export.php"),
     include_str!("../nextcloud/Installation.php"),
@@ -19,6 +19,7 @@ const FILES: [&str; 15] = [
     include_str!("../nextcloud/Tree.php"),
     include_str!("../nextcloud/Annotations.php"),
     include_str!("../nextcloud/Permissions.php"),
+    include_str!("../nextcloud/Rules.php"),
     include_str!("../nextcloud/Access.php"),
     include_str!("../nextcloud/Sharing.php"),
     include_str!("../nextcloud/Links.php"),

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use serde_json::json;
 
-use super::people::file;
+use super::people::{file, user};
 use super::{Site, relay};
 
 #[test]
@@ -37,4 +37,34 @@ fn a_restricted_file_in_a_new_folder_hides_nothing_that_was_there() {
     let mut seen = seen.lock().unwrap().clone();
     seen.dedup();
     assert_eq!(seen, [[true, false]]);
+}
+
+#[test]
+fn a_denial_for_an_unknown_group_closes_its_item_and_a_guest_gets_no_account() {
+    let access = |item| json!({"type": "access", "item": item, "users": {"bob": ["read"]}});
+    for (name, answers) in [("Plain", Vec::new()), ("Stated", vec![access("t"), access("pay")])] {
+        let site = Site::start(Vec::new());
+        let mut records = vec![
+            user("bob", &json!({})),
+            user("gus", &json!({"is_guest": true})),
+            json!({"type": "group", "id": "g", "name": "CORP\\Sales", "use_existing": true}),
+            json!({"type": "share", "id": "t", "kind": "team", "name": name}),
+            json!({"type": "folder", "id": "closed", "parent": "t", "name": "closed"}),
+            file("menu", "t"),
+            file("pay", "closed"),
+            json!({"type": "grant", "item": "t", "user": "bob", "permissions": ["read"]}),
+            json!({"type": "rule", "item": "closed", "group": "absent", "deny": ["read"]}),
+            json!({"type": "rule", "item": "menu", "group": "absent", "allow": ["read"]}),
+        ];
+        records.extend(answers);
+        site.import_cleanly("old", &records, &[]);
+        let items = site.admin.items(name);
+        let reads = |item: &str| site.admin.access(&items[item]).contains_key("bob");
+        assert_eq!(["menu", "closed", "pay"].map(reads), [true, false, false], "{name}");
+        let users = site.admin.list("/admin/users", "users");
+        assert!(users.iter().all(|it| it["name"] != "gus"));
+        for words in ["denied to all but the owner", "A guest gets no", "created without members"] {
+            assert!(site.report().contains(words), "{words}: {}", site.report());
+        }
+    }
 }

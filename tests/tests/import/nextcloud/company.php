@@ -195,7 +195,13 @@ if ($scenario === 'encrypted') {
 for ($index = 0; $scenario === 'many' && $index < (int) $argument; $index++) {
     item(NUMBERED, "files/Many/$index", '', unstored: true);
 }
-if ($scenario === 'rules') {
+if ($scenario === 'apps') {
+    require __DIR__ . '/apps.php';
+}
+if ($scenario === 'hidden') {
+    $tables['groups'] = array_slice($tables['groups'], 0, 1);
+}
+if ($scenario === 'rules' || $scenario === 'hidden') {
     mt_srand((int) $argument);
     $isOn = (int) $argument % 2 === 0 ? 'true' : 'false';
     add('appconfig', appid: 'groupfolders', configkey: 'acl-inherit-per-user', configvalue: $isOn);

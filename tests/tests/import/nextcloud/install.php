@@ -6,7 +6,8 @@
  * Usage: php install.php DIRECTORY DBTYPE DBHOST SCENARIO [ARGUMENT]
  *
  * `company` is a small company, and `later` is the same after a day's work. `rules SEED` adds
- * random rules and shares, `many COUNT` adds files, and `recorded DIRECTORY` loads recordings.
+ * random rules and shares, and `hidden SEED` also hides all groups but the first. `apps` adds other
+ * apps' groups and guests, `many COUNT` adds files, and `recorded DIRECTORY` loads recordings.
  */
 
 declare(strict_types=1);

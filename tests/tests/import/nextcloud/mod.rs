@@ -167,6 +167,80 @@ fn random_rules_give_the_access_that_the_exporter_computed() {
 }
 
 #[test]
+fn groups_of_other_apps_keep_their_rules_and_an_unknown_group_closes_its_item() {
+    let (installation, node) = (Installation::new(Database::Sqlite, &["apps"]), Node::start());
+    let records = installation.export(&[]);
+    node.import(&installation);
+    let (users, items) = (["ann", "bob", "cara"].map(|name| node.user(name)), node.items("ann"));
+    for (folder, expected) in [
+        ("Saml", [true, false, true]),
+        ("Everyone", [true, false, false]),
+        ("Guests", [true; 3]),
+        ("Unknown", [false, false, true]),
+        ("Allowed", [true; 3]),
+        ("Leaver", [true; 3]),
+    ] {
+        let reads =
+            |id: &String| node.access(id, &items[&format!("Finance/{folder}")]).contains('r');
+        assert_eq!(users.each_ref().map(reads), expected, "{folder}");
+    }
+    for (path, words) in [
+        ("Finance/Unknown", "denied to all members"),
+        ("Finance/Allowed", "left out"),
+        ("Archive", "of an app"),
+        ("Team Design", "out@example.net"),
+        ("ann/Projects/plan.txt", "one_time_password"),
+    ] {
+        assert!(is_reported(&records, path, words), "{path}: {words}");
+    }
+    assert!(of_type(&records, "group").all(|it| it["id"] != "circle:mail"));
+    assert!(
+        list(&node.get("/admin/users?limit=100")["users"]).iter().all(|it| it["name"] != "Gus")
+    );
+    assert_eq!(node.visit("oneTimePassword").0, 404);
+}
+
+/// Returns what the manifest lets each of [`USERS`] do in each folder.
+fn stated_access(records: &[Value]) -> BTreeMap<String, [String; 5]> {
+    let own = |it: &Value| (text(&it["item"]), USERS.map(|user| letters(&it["users"][user])));
+    let mut access = BTreeMap::from_iter(of_type(records, "access").map(own));
+    for folder in of_type(records, "folder") {
+        let above = access[&text(&folder["parent"])].clone();
+        access.entry(text(&folder["id"])).or_insert(above);
+    }
+    access
+}
+
+#[test]
+fn no_user_gains_access_if_the_members_of_groups_are_unknown() {
+    let installation = Installation::new(Database::Sqlite, &["company"]);
+    for seed in (1..=24).map(|seed| seed.to_string()) {
+        let [known, hidden] = ["rules", "hidden"].map(|scenario| {
+            installation.load(&[scenario, &seed]);
+            stated_access(&installation.export(&[]))
+        });
+        assert_ne!(known, hidden);
+        for (item, users) in hidden {
+            let has_gained =
+                |(now, was): (&String, &String)| now.chars().any(|it| !was.contains(it));
+            assert!(!users.iter().zip(&known[&item]).any(has_gained), "{seed}: {item}");
+        }
+    }
+}
+
+#[test]
+fn versions_28_to_35_are_exported() {
+    let installation = Installation::new(Database::Sqlite, &["company"]);
+    for (major, code) in [(27, 1), (28, 0), (35, 0), (36, 1)] {
+        let version = format!("<?php $OC_Version = [{major}]; $vendor = 'nextcloud';");
+        fs::write(installation.path("version.php"), version).expect("a file");
+        let config = format!("<?php $CONFIG = ['version' => '{major}.0.1'];");
+        fs::write(installation.path("config/z.config.php"), config).expect("a file");
+        assert_eq!(installation.try_export(&[]).code, Some(code), "{major}");
+    }
+}
+
+#[test]
 fn a_share_without_downloads_is_carried_only_on_request() {
     let installation = Installation::new(Database::Sqlite, &["company"]);
     for (flags, grants) in [(&[][..], 0), (&["--allow-downloads"], 1)] {

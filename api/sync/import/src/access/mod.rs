@@ -23,7 +23,7 @@ use api_sync_engine::{Exit, Failure};
 use node_base::limits::ACL_ENTRIES_MAX;
 
 use crate::findings::Finding;
-use crate::findings::FindingKind::{Changed, Failed, LeftBehind};
+use crate::findings::FindingKind::{AccessLost, Changed, Failed, LeftBehind};
 use crate::people::{groups, shares};
 use crate::{Pass, tree};
 use acl::{Acl, Slot, Terms};
@@ -283,6 +283,14 @@ fn describe(pass: &Pass, source: &Source) -> Result<(), Failure> {
     }
     let now = pass.engine.world.wall();
     for point in &source.points {
+        if !point.closed.is_empty() {
+            let detail = format!(
+                "A rule denies this to a user or group that the manifest lacks, so it is denied to \
+                 all but the owner, here and below: {}.",
+                compare::words(point.closed)
+            );
+            pass.report(AccessLost, pass.path(&point.item), detail);
+        }
         let is_shortened = |(principal, terms): &(Principal, Terms)| {
             let entry = point.entries.get(&(*principal, Slot::Allow));
             terms.is_live(now)

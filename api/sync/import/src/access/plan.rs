@@ -61,6 +61,8 @@ pub(super) struct Point {
     pub(super) owner: Option<usize>,
     pub(super) grants: Vec<(Principal, Terms)>,
     pub(super) rules: Vec<Rule>,
+    /// What rules deny here to principals that the manifest lacks.
+    pub(super) closed: PermissionSet,
     /// The source's own answer, here or at the nearest point above.
     pub(super) target: Option<Arc<Access>>,
     /// The result of planning.
@@ -113,6 +115,32 @@ pub(super) fn synced_groups(
     giving
         .filter(|group| groups[*group].is_synced && groups[*group].users.contains(&user))
         .collect()
+}
+
+/// Denies to every user but the owner what is denied to an unknown principal, who may be any of
+/// them. `points` has those above `point`.
+pub(super) fn close(points: &[Point], point: &mut Point) {
+    let above = || point.parent.into_iter().flat_map(|parent| chain(points, parent));
+    let (all, owner) = (point.closed | union(above().map(|it| it.closed)), point.owner);
+    if all.is_empty() {
+        return;
+    }
+    let mut giving = BTreeSet::new();
+    for it in above().chain([&*point]) {
+        giving.extend(it.grants.iter().map(|grant| grant.0));
+        giving.extend(it.rules.iter().filter(|rule| !rule.allow.is_empty()).map(|it| it.principal));
+    }
+    giving.retain(|principal| owner.is_none_or(|owner| *principal != Principal::User(owner)));
+    point.rules.iter_mut().for_each(|rule| rule.allow = rule.allow & !all);
+    point.grants.iter_mut().for_each(|(_, terms)| terms.permissions = terms.permissions & !all);
+    let (allow, deny) = (PermissionSet::NONE, point.closed);
+    point.rules.extend(giving.into_iter().map(|principal| Rule { principal, allow, deny }));
+    if let Some(target) = &mut point.target {
+        Arc::make_mut(target).retain(|user, held| {
+            *held = if owner == Some(*user) { *held } else { *held & !all };
+            !held.is_empty()
+        });
+    }
 }
 
 /// Sets the entries of all points. A point comes after the one above it.

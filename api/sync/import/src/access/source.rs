@@ -77,7 +77,7 @@ impl Reader {
         let (found, name) = match (user, group) {
             (Some(user), _) => (self.users.get(&user).copied().map(Principal::User), user),
             (_, Some(group)) => (self.groups.get(&group).copied().map(Principal::Group), group),
-            (None, None) => return None,
+            (None, None) => (None, "of a record that names none".to_owned()),
         };
         if found.is_none() {
             self.source.unknown.insert((item.to_owned(), format!("the user or group {name}")));
@@ -123,9 +123,12 @@ impl Reader {
                 }
             }
             Record::Rule(rule) => {
-                if let Some(principal) = self.principal(&rule.item, rule.user, rule.group) {
-                    let (allow, deny) = (permissions(&rule.allow), permissions(&rule.deny));
-                    self.point(rule.item).rules.push(Rule { principal, allow, deny });
+                let (allow, deny) = (permissions(&rule.allow), permissions(&rule.deny));
+                let principal = self.principal(&rule.item, rule.user, rule.group);
+                let point = self.point(rule.item);
+                match principal {
+                    Some(principal) => point.rules.push(Rule { principal, allow, deny }),
+                    None => point.closed = point.closed | deny,
                 }
             }
             Record::Access(answer) => {
@@ -187,6 +190,7 @@ impl Source {
                 (point.share, point.owner) = (above.share, above.owner);
                 point.target = point.target.or_else(|| above.target.clone());
             }
+            plan::close(&source.points, &mut point);
             source.positions.insert(point.item.clone(), source.points.len());
             source.points.push(point);
         }

@@ -1,6 +1,6 @@
 //! Runs the user's `rclone`, with the user's own configuration.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
@@ -16,6 +16,22 @@ const LINE_BYTES_MAX: u64 = 1 << 20;
 /// The most items whose messages are kept from one run.
 const MESSAGES_MAX: usize = 10_000;
 const MESSAGE_CHARS_MAX: usize = 300;
+
+/// rclone's settings, as variables. A release that lacks one ignores it, and would refuse its flag.
+pub(crate) type Settings = &'static [(&'static str, &'static str)];
+/// A shortcut shows its target with the access of the importing account.
+pub(crate) const FILES_ONLY: Settings = &[("RCLONE_DRIVE_SKIP_SHORTCUTS", "true")];
+/// Also lists what cannot be downloaded. Box's bookmarks are only in the debug log.
+pub(crate) const EVERYTHING: Settings = &[
+    ("RCLONE_DRIVE_SKIP_SHORTCUTS", "false"),
+    ("RCLONE_DRIVE_SKIP_DANGLING_SHORTCUTS", "false"),
+    ("RCLONE_DRIVE_SKIP_GDOCS", "false"),
+    ("RCLONE_DRIVE_SHOW_ALL_GDOCS", "true"),
+    ("RCLONE_ONEDRIVE_EXPOSE_ONENOTE_FILES", "true"),
+    ("RCLONE_DROPBOX_SKIP_EXPORTS", "false"),
+    ("RCLONE_DROPBOX_SHOW_ALL_EXPORTS", "true"),
+    ("RCLONE_LOG_LEVEL", "DEBUG"),
+];
 
 /// A configured remote with a path, such as `dropbox:Projects`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,6 +72,8 @@ pub(crate) struct Outcome {
     pub(crate) error: Option<String>,
     /// The last warning or error about each file or folder.
     pub(crate) items: BTreeMap<String, String>,
+    /// The debug messages about items that a listing leaves out. They have no paths.
+    pub(crate) ignored: BTreeSet<String>,
 }
 
 impl Outcome {
@@ -90,7 +108,14 @@ impl Outcome {
             return;
         };
         match logged.level.as_str() {
-            "debug" | "info" => return,
+            // Releases before 1.65 cannot list a Google form.
+            "debug" if logged.msg.starts_with("Ignoring unknown document type") => {}
+            "debug" | "info" => {
+                let is_item = |rest: &&str| rest.contains("\" - unknown type \"");
+                let ignored = logged.msg.strip_prefix("Ignoring ").filter(is_item);
+                let has_room = self.ignored.len() < MESSAGES_MAX;
+                return self.ignored.extend(ignored.filter(|_| has_room).map(shorten));
+            }
             "notice" | "warning" if !logged.msg.starts_with("Failed to ") => {}
             _ => self.error = Some(shorten(&logged.msg)),
         }
@@ -103,16 +128,17 @@ impl Outcome {
 
 #[expect(clippy::disallowed_types, reason = "the user's rclone is no part of a node")]
 fn start(
-    options: &[&OsStr],
+    (options, settings): (&[&OsStr], Settings),
     places: &[&OsStr],
     (output, log): (Stdio, Stdio),
 ) -> Result<Child, Failure> {
     let mut command = std::process::Command::new("rclone");
     command.args(options).args(["--use-json-log", "--ask-password=false", "--"]).args(places);
     // These would take the log away, or mix other text into the output.
-    for name in ["RCLONE_LOG_FILE", "RCLONE_SYSLOG", "RCLONE_PROGRESS"] {
-        command.env_remove(name);
+    for name in ["LOG_FILE", "SYSLOG", "PROGRESS", "VERBOSE", "QUIET"] {
+        command.env_remove(format!("RCLONE_{name}"));
     }
+    command.envs(settings.iter().copied());
     command.env_remove("SCAIDRIVE_TOKEN").stdin(Stdio::null()).stdout(output).stderr(log);
     command.spawn().map_err(|error| not_started(&error))
 }
@@ -130,14 +156,14 @@ fn finish(mut child: Child, read: Result<(), Failure>) -> Result<bool, Failure> 
 /// Runs rclone, and passes each line of its output to `on_line`. Its log goes to the file `log`,
 /// because a second pipe would need a second thread.
 pub(crate) fn list(
-    options: &[&OsStr],
-    place: &str,
+    options: (&[&OsStr], Settings),
+    places: &[&OsStr],
     log: &Path,
     on_line: &mut dyn FnMut(&[u8]) -> Result<(), Failure>,
 ) -> Result<Outcome, Failure> {
     let log_failure = |error: io::Error| Failure::file("writing", log, &error);
     let streams = (Stdio::piped(), disk::create(log).map_err(log_failure)?.into());
-    let mut child = start(options, &[place.as_ref()], streams)?;
+    let mut child = start(options, places, streams)?;
     let read = child.stdout.take().map_or(Ok(()), |output| read_lines(output, on_line));
     let mut outcome = Outcome { is_success: finish(child, read)?, ..Outcome::default() };
     outcome.read(disk::open(log).map_err(log_failure)?)?;
@@ -149,14 +175,14 @@ pub(crate) fn list(
 pub(super) fn copy(options: &[&OsStr], from: &str, to: &Path) -> Result<Outcome, Failure> {
     let progress = ["--stats=100ms", "--stats-log-level=NOTICE"].map(OsStr::new);
     let (options, places) = ([options, &progress].concat(), [from.as_ref(), to.as_os_str()]);
-    let mut child = start(&options, &places, (Stdio::null(), Stdio::piped()))?;
+    let mut child = start((&options, FILES_ONLY), &places, (Stdio::null(), Stdio::piped()))?;
     let mut outcome = Outcome::default();
     let read = child.stderr.take().map_or(Ok(()), |log| outcome.read(log));
     Ok(Outcome { is_success: finish(child, read)?, ..outcome })
 }
 
 pub(super) fn require() -> Result<(), Failure> {
-    let child = start(&["version".as_ref()], &[], (Stdio::null(), Stdio::null()))?;
+    let child = start((&["version".as_ref()], &[]), &[], (Stdio::null(), Stdio::null()))?;
     finish(child, Ok(())).map(drop)
 }
 

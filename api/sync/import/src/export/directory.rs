@@ -74,6 +74,10 @@ impl<'a> DirectoryLister<'a> {
                 return listing.notes.put(&shown, &reason.to_owned());
             }
         };
+        let is_folder = stat.as_ref().is_ok_and(|it| it.file_type == FileType::Folder);
+        if listing.omits(&format!("{parent}{name}{}", if is_folder { "/" } else { "" }))? {
+            return Ok(());
+        }
         let entry = match stat {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
             Err(error) => Entry::skipped(format!("it cannot be read: {error}")),

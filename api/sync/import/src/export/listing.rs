@@ -9,6 +9,7 @@ use api_sync_engine::Failure;
 use serde::{Deserialize, Serialize};
 
 use super::map::{FolderMap, Mapping, fold};
+use super::omissions::Omissions;
 use super::store::{Store, Table};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -59,6 +60,11 @@ pub(super) struct Listing<'a> {
     pub(super) gaps: Table<'a, String>,
     /// For each path that has no entry or needs a remark, the text.
     pub(super) notes: Table<'a, String>,
+    /// For each item that is left out on purpose, the reason. An earlier copy of it is deleted.
+    pub(super) omitted: Table<'a, String>,
+    omissions: Omissions,
+    /// The key of the mapped folder that is being listed.
+    top: Option<String>,
 }
 
 /// Where the rows of the map are in the source.
@@ -84,13 +90,22 @@ impl MappedFolders<'_> {
 }
 
 impl<'a> Listing<'a> {
-    pub(super) fn new(store: &'a Store) -> Result<Self, Failure> {
+    pub(super) fn new(store: &'a Store, map: &FolderMap) -> Result<Self, Failure> {
         Ok(Self {
             entries: store.scratch("entries")?,
             identities: store.scratch("identities")?,
             gaps: store.scratch("gaps")?,
             notes: store.scratch("notes")?,
+            omitted: store.scratch("omitted")?,
+            omissions: Omissions::new(map),
+            top: None,
         })
+    }
+
+    /// Returns whether an item is left out with all that is below it, and records that.
+    pub(super) fn omits(&mut self, key: &str) -> Result<bool, Failure> {
+        let found = self.top.as_ref().and_then(|top| self.omissions.find(top, key));
+        found.map_or(Ok(false), |(key, reason)| self.omitted.put(key, &reason).map(|()| true))
     }
 
     pub(super) fn add(&mut self, key: &str, entry: &Entry) -> Result<(), Failure> {
@@ -99,6 +114,10 @@ impl<'a> Listing<'a> {
             self.identities.put(identity, &is_unique)?;
         }
         self.entries.put(key, entry)
+    }
+
+    pub(super) fn has_identity(&self, identity: &str) -> Result<bool, Failure> {
+        self.identities.has(identity)
     }
 
     /// Whether exactly one item has this identity. Hard links share one.
@@ -121,6 +140,7 @@ impl<'a> Listing<'a> {
         for mapping in mappings {
             self.find(mapping, &mut folders)?;
         }
+        self.omissions.check(&folders.found)?;
         match self.gaps.get("")? {
             Some(reason) if self.entries.rows_from("")?.nth(1).is_none() => {
                 Err(Failure::not_found(format!("cannot list the source: {reason}")))
@@ -160,7 +180,9 @@ impl<'a> Listing<'a> {
             }
         }
         if folders.share_of(&key).is_none() {
+            self.top = Some(key.clone());
             folders.lister.list(&key, true, self)?;
+            self.top = None;
         }
         match folders.found.insert(key, mapping) {
             Some(other) => Err(Failure::usage(format!(

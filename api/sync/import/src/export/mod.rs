@@ -7,6 +7,7 @@ mod directory;
 mod ids;
 mod listing;
 pub mod map;
+mod omissions;
 mod remote;
 mod store;
 #[cfg(test)]
@@ -113,7 +114,7 @@ fn export(
     let file = disk::create(&part).map_err(failed)?;
     let write = || {
         let mut writer = Writer::new(BufWriter::new(&file), header).map_err(failed)?;
-        let mut listing = Listing::new(&store)?;
+        let mut listing = Listing::new(&store, &options.map)?;
         let folders = listing.fill(lister, &options.map)?;
         let ids = ids::assign(&store, &listing, &folders, options)?;
         let mut emit = |record| writer.write(&record).map_err(failed);

@@ -232,6 +232,36 @@ fn the_nearest_row_decides_and_a_wrong_inner_row_stops_the_export() {
     assert!(failure.line().contains("rows 3 and 5"), "{}", failure.line());
 }
 
+#[test]
+fn recycle_bins_snapshots_and_excluded_folders_stay_behind_unless_they_have_a_row() {
+    let mut site = Site::new();
+    let left = ["#recycle", "$RECYCLE.BIN", ".Trash-1000", ".snapshot", "Old", "d/@eaDir"];
+    left.iter().for_each(|folder| site.write(&[&format!("S/{folder}/x/pay")]));
+    site.write(&["S/Thumbs.db", "S/d/~$a.docx", "S/.Trash-can/a", "S/recycler", "S/d/Old/b"]);
+    let map = "folder,share,exclude\nS,S,\ns/old,,yes";
+    let exported = site.export(map).unwrap();
+    assert_eq!(Vec::from_iter(exported.files.keys()), ["a", "b", "recycler"]);
+    for path in left.iter().chain(&["Thumbs.db", "d/~$a.docx"]) {
+        assert!(exported.has_skipped(&format!("S/{path}: ")), "{path}: {exported:?}");
+    }
+    assert!(exported.skipped.len() == 8 && exported.kept.is_empty(), "{exported:?}");
+    let exported = site.export(&format!("{map}\nS/#recycle,Bin,no")).unwrap();
+    assert!(exported.ids.contains_key("team:bin/x/pay"));
+    let failure = site.export(&map.replace("old", "odl")).unwrap_err();
+    assert!(failure.line().contains("could end up in the share S"), "{}", failure.line());
+}
+
+#[test]
+fn a_remotes_recycle_bin_and_invalid_names_are_reported_once() {
+    let file = |path| format!(r#"{{"Path":"{path}","Size":1,"IsDir":false}}"#);
+    let paths = [r"M\ufffdller", r"M\ufffdller", r"V\ufffd/a", "#recycle/a/b", "real \u{fffd}"];
+    let exported = Site::new().export_from(&Lines(&paths.map(file).join("\n"), 1));
+    assert_eq!(Vec::from_iter(exported.files.keys()), ["real \u{fffd}"]);
+    for start in ["M\u{fffd}ller: its name is not", "V\u{fffd}: its name", "#recycle: it is a"] {
+        assert!(exported.has_skipped(start) && exported.skipped.len() == 3, "{exported:?}");
+    }
+}
+
 #[cfg(target_os = "linux")]
 #[test]
 fn links_sockets_and_invalid_names_are_reported() {

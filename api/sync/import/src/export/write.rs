@@ -259,6 +259,10 @@ impl Output<'_> {
             let (path, reason) = row?;
             self.skip_in_place(&path, reason)?;
         }
+        for row in listing.omitted.rows_from("")? {
+            let (key, reason) = row?;
+            self.skip(&key, reason, None)?;
+        }
         Ok(())
     }
 

@@ -83,6 +83,9 @@ pub struct User {
     pub is_disabled: bool,
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Not::not")]
     pub is_admin: bool,
+    /// An outsider, who must not get what is open to all users.
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Not::not")]
+    pub is_guest: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub language: Option<String>,
 }

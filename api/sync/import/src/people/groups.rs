@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{CONCURRENCY, directory, folded, free_name, label, list, origin, user_id};
 use crate::Pass;
-use crate::findings::FindingKind::{Changed, LeftBehind, Renamed};
+use crate::findings::FindingKind::{AccessLost, Changed, LeftBehind, Renamed};
 use crate::manifest::{Group, Record};
 
 const TABLE: &str = "groups";
@@ -21,6 +21,9 @@ const NOT_SYNCED: &str = "The source reads this group from LDAP, but ScaiDrive s
     group. Its copy does not follow the directory, so a member who leaves there keeps the access. \
     Let directory sync read the group, with link_existing_groups if the copy has its name, and \
     run another pass.";
+const EMPTY: &str = "ScaiDrive has no group of this name, so it is created without members. Add \
+    them in the admin console. In a map, name a user by their e-mail address, and a group without \
+    its domain.";
 
 /// What the last pass wrote for a group.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -110,6 +113,9 @@ async fn carry(
             let new = CreateGroup { name: row.name.clone(), description: Some(origin(pass)) };
             let created: Present = client.ask(Call::post(&["admin", "groups"]).json(&new)?).await?;
             row.id = Some(created.id);
+        }
+        if group.use_existing && group.members.is_empty() {
+            pass.report(AccessLost, &subject, EMPTY);
         }
         ids.insert(folded(&row.name), row.id.clone().unwrap_or_default());
         pass.count("groups", 1);

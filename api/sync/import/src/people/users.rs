@@ -21,6 +21,8 @@ const TABLE: &str = "users";
 /// RFC 2606 reserves the top-level domain, so no mail can arrive there.
 const PLACEHOLDER_DOMAIN: &str = "@imported.invalid";
 const PLACEHOLDER_NAME_MAX: usize = 56;
+const GUEST: &str = "A guest gets no account, and the report lists the access that they lose. \
+    Share those items with their address, which makes them a guest in ScaiDrive.";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 enum Origin {
@@ -215,8 +217,10 @@ fn describe(pass: &Pass, user: &User, row: &Imported, account: Option<&Account>)
 pub(super) async fn import(pass: &Pass) -> Result<BTreeSet<String>, Failure> {
     let mut users = Vec::new();
     for record in pass.records()? {
-        if let Record::User(user) = record? {
-            users.push(user);
+        match record? {
+            Record::User(user) if user.is_guest => report_user(pass, LeftBehind, &user.id, GUEST),
+            Record::User(user) => users.push(user),
+            _ => {}
         }
     }
     let accounts = accounts(pass).await?;

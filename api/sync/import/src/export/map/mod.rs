@@ -21,6 +21,7 @@ const NAME_CHARS_MAX: usize = 255;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FolderMap {
     pub(super) mappings: Vec<Mapping>,
+    pub(super) excluded: Vec<Mapping>,
     /// The headings that name no column of the table.
     pub ignored_columns: Vec<String>,
 }
@@ -103,19 +104,36 @@ impl Mapping {
             return Err("the folder is empty; write / for the whole source".to_owned());
         } else if names.iter().any(|name| name == "..") {
             return Err(format!("the folder {} leaves the source", quote(folder)));
-        } else if owner.is_none() && share.is_none() {
-            return Err(format!("the folder {} has neither an owner nor a share", quote(folder)));
         }
         let is_absolute =
             folder.starts_with(['/', '\\']) || names.first().is_some_and(|it| it.contains(':'));
         Ok(Self { row, folder: names, is_absolute, owner, share, members: BTreeMap::new() })
     }
 
+    fn with_destination(self) -> Result<Self, String> {
+        if self.owner.is_none() && self.share.is_none() {
+            let folder = quote(&self.shown_folder());
+            return Err(format!("the folder {folder} has neither an owner nor a share"));
+        }
+        Ok(self)
+    }
+
+    /// An excluded folder has neither an owner nor a share.
     fn of_row(row: &Row) -> Result<Self, String> {
         row.check()?;
         let cell = |column| row.cells(column).next().unwrap_or_default();
         let (folder, owner, share) = (Column::Folder, Column::Owner, Column::Share);
-        let mut mapping = Self::new(row.number, cell(folder), cell(owner), cell(share))?;
+        match fold(cell(Column::Exclude)).as_str() {
+            "" | "-" | "no" | "nein" | "false" | "falsch" | "0" => {}
+            "x" | "yes" | "ja" | "true" | "wahr" | "1" => {
+                return Self::new(row.number, cell(folder), "", "");
+            }
+            other => {
+                return Err(format!("{} in the column exclude is not yes or no", quote(other)));
+            }
+        }
+        let mapping = Self::new(row.number, cell(folder), cell(owner), cell(share))?;
+        let mut mapping = mapping.with_destination()?;
         for role in [Role::Reader, Role::Contributor, Role::Manager] {
             for cell in row.cells(Column::Members(role)) {
                 parse_members(cell)?.into_iter().for_each(|it| mapping.add_member(it, role));
@@ -171,7 +189,8 @@ impl FolderMap {
     /// Sends the whole source to one share.
     pub fn whole(owner: Option<&str>, share: Option<&str>) -> Result<Self, Failure> {
         let mapping = Mapping::new(1, "/", owner.unwrap_or_default(), share.unwrap_or_default());
-        Ok(Self { mappings: vec![mapping.map_err(Failure::usage)?], ignored_columns: Vec::new() })
+        let mappings = vec![mapping.and_then(Mapping::with_destination).map_err(Failure::usage)?];
+        Ok(Self { mappings, excluded: Vec::new(), ignored_columns: Vec::new() })
     }
 
     pub fn read(host: &Host, path: &Path) -> Result<Self, Failure> {
@@ -185,9 +204,13 @@ impl FolderMap {
 
     pub(super) fn parse(bytes: &[u8]) -> Result<Self, String> {
         let (mut mappings, mut problems) = (Vec::<Mapping>::new(), Vec::new());
-        let mut by_share = BTreeMap::new();
+        let (mut by_share, mut excluded) = (BTreeMap::new(), Vec::new());
         let ignored_columns = sheet::read(bytes, &mut |row| {
             let added = Mapping::of_row(row).and_then(|mapping| {
+                if mapping.owner.is_none() && mapping.share.is_none() {
+                    excluded.push(mapping);
+                    return Ok(());
+                }
                 let at = *by_share.entry(mapping.share_id()).or_insert(mappings.len());
                 if let Some(first) = mappings.get_mut(at) {
                     return first.merge(mapping);
@@ -206,14 +229,16 @@ impl FolderMap {
         } else if mappings.is_empty() {
             return Err("it has no rows below its header".to_owned());
         }
-        Ok(Self { mappings, ignored_columns })
+        Ok(Self { mappings, excluded, ignored_columns })
     }
 
     /// Removes the source's own path from the folders that start with it.
     pub(super) fn make_relative(&mut self, roots: &[&str]) {
         let roots: Vec<_> =
             roots.iter().map(|it| split_path(it.trim_start_matches(r"\\?\"))).collect();
-        for mapping in self.mappings.iter_mut().filter(|mapping| mapping.is_absolute) {
+        for mapping in
+            self.mappings.iter_mut().chain(&mut self.excluded).filter(|mapping| mapping.is_absolute)
+        {
             let names = split_path(&mapping.folder.join("/"));
             if let Some(rest) = roots.iter().find_map(|root| names.strip_prefix(root.as_slice()))
                 && rest.len() < names.len()

@@ -13,19 +13,24 @@ pub(super) enum Column {
     Owner,
     Share,
     Members(Role),
+    Exclude,
 }
 
 impl Column {
     fn of_heading(heading: &str) -> Option<Self> {
         // Further columns of members may be numbered, and any heading may have a remark.
         let heading = fold(heading.split('(').next()?).replace(|it: char| !it.is_alphabetic(), "");
+        #[expect(clippy::match_same_arms, reason = "German headings have arms of their own")]
         Some(match heading.trim_end_matches('s') {
             "folder" | "path" | "directory" | "folderpath" | "foldername" => Self::Folder,
-            "owner" | "owneremail" => Self::Owner,
-            "share" | "teamshare" | "sharename" => Self::Share,
-            "reader" | "viewer" => Self::Members(Role::Reader),
+            "ordner" | "pfad" | "verzeichni" => Self::Folder,
+            "owner" | "owneremail" | "besitzer" | "eigentümer" => Self::Owner,
+            "share" | "teamshare" | "sharename" | "freigabe" => Self::Share,
+            "reader" | "viewer" | "leser" => Self::Members(Role::Reader),
             "contributor" | "member" | "editor" | "writer" => Self::Members(Role::Contributor),
-            "manager" | "admin" => Self::Members(Role::Manager),
+            "mitwirkende" | "mitglieder" | "bearbeiter" => Self::Members(Role::Contributor),
+            "manager" | "admin" | "verwalter" => Self::Members(Role::Manager),
+            "exclude" | "excluded" | "ausschließen" | "ausschliessen" => Self::Exclude,
             _ => return None,
         })
     }
@@ -92,7 +97,7 @@ pub(super) fn read(bytes: &[u8], visit: &mut dyn FnMut(&Row)) -> Result<Vec<Stri
         headings.pop();
     }
     let columns: Vec<_> = headings.iter().map(|it| Column::of_heading(it)).collect();
-    for single in [Column::Folder, Column::Owner, Column::Share] {
+    for single in [Column::Folder, Column::Owner, Column::Share, Column::Exclude] {
         if columns.iter().filter(|column| **column == Some(single)).count() > 1 {
             return Err(format!("its header has two columns for the {single:?}").to_lowercase());
         }

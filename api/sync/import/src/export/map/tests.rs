@@ -36,6 +36,7 @@ fn a_table_means_the_same_however_it_is_saved() {
         format!("Folders to move,,\n\n{},,,,\n", TABLE.replace('\n', "\r")),
         TABLE.replace(',', "\t").replace("folder", " Folder ").replace("readers", "VIEWERS"),
         TABLE.replace("homes/", ".\\homes\\").replace("ann@example.com", "Ann <ANN@example.com>"),
+        TABLE.replace("folder,owner,share", "Ordner,Besitzer,Freigabe").replace("readers", "Leser"),
         TABLE.replace("Auditors\n", "\nSales,,vertrieb süd,,Auditors\n"),
     ];
     for text in texts {
@@ -66,6 +67,7 @@ fn a_doubtful_table_is_refused_with_its_row() {
     for (rows, problem) in cases {
         check(format!("folder,owner,share,readers,managers\n{rows}\n").as_bytes(), Err(problem));
     }
+    check(b"folder,share,exclude\na,S,*.tmp", Err("row 2: \"*.tmp\" in the column exclude"));
     check(b"a,ann@x\n", Err("no header"));
     check(b"folder,owner,Owner\na,ann@x,bob@x", Err("two columns for the owner"));
     check(b"PK\x03\x04folder,owner", Err("save it as CSV"));
