@@ -52,6 +52,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s162", "a file is saved and dragged away, and its folder goes into a restricted one"),
         ("s169", "a file is saved at the moment when sync moves it aside for a swap"),
         ("s197", "a file is renamed and saved while its earlier move is sent"),
+        ("s1035", "without birth times, an empty folder leaves one that a colleague deletes"),
         ("s3660419062", "a file is created on a full disk, and dragged to another share"),
     ] {
         let output = simulator(&["replay", seed]);

@@ -54,6 +54,7 @@ impl<F: Facts> Decider<'_, F> {
     /// Passes on the restricted departures whose inode is now in another synced folder: those that
     /// the trees show, and the unsent files that were noted before.
     pub(super) fn share_carried(&mut self, trees: &Trees, mut departures: Vec<Departure>) {
+        let shown = departures.len();
         for (folder, notes) in self.notes.iter().enumerate().filter(|_| self.is_joint()) {
             let all = notes.departures.values().map(|it| &it.departure);
             let unsent = all.filter(|it| matches!(it.cause, Cause::Superseded | Cause::Unlinked));
@@ -64,11 +65,24 @@ impl<F: Facts> Decider<'_, F> {
         }
         let local = trees.local.iter().take_while(|_| !departures.is_empty());
         let local = BTreeMap::from_iter(local.map(|(path, it)| (it.inode(), (path, it))));
-        for departure in departures.iter().filter(|it| it.base.inode().born != 0) {
-            if let Some((path, now)) = local.get(&departure.base.inode())
-                && self.mounting.locate(path).0 != self.mounting.locate(&departure.path).0
-            {
-                self.share(&departure.clone().held_by(now));
+        for (at, departure) in departures.iter().enumerate() {
+            let Departure { base, cause, path: from, .. } = departure;
+            let Some((path, now)) = local.get(&base.inode()) else { continue };
+            if self.mounting.locate(path).0 == self.mounting.locate(from).0 {
+                continue;
+            }
+            // Without birth times, a number counts only if the server has just lost its item.
+            let is_lost = at < shown
+                && *cause == Cause::Unlinked
+                && base.is_folder() == now.is_folder()
+                && !trees.base.contains_key(*path)
+                && trees.local.get(from).is_none_or(|it| it.inode() != base.inode());
+            let held = departure.clone().held_by(now);
+            if base.inode().born != 0 {
+                self.share(&held);
+            } else if is_lost && base.inode().number != 0 {
+                self.share(&held);
+                self.note_unsent(&held, path);
             }
         }
     }
