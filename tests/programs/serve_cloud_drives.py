@@ -37,7 +37,7 @@ COMMON = {
 }
 DRIVE = COMMON | {
     "minutes": Item("team", "Minutes", "document"),
-    "survey": Item("plans", "Survey", "form"),
+    "poll": Item("plans", "Poll", "form"),
     "to-file": Item("plans", "Pay", "shortcut", "pay"),
     "to-folder": Item("team", "Salaries", "shortcut", "closed"),
     "to-above": Item("plans", "Loop", "shortcut", "team"),

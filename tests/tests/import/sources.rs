@@ -251,7 +251,7 @@ fn shortcuts_forms_and_notebooks_are_reported_and_not_copied() {
     let token = r#"token = {"access_token": "none", "expiry": "2100-01-01T00:00:00Z"}"#;
     let [menu, minutes] = [("plans/menu.txt", "menu"), ("Minutes.docx", "minutes")];
     let hidden = ["team/Broken", "team/Salaries", "team/plans/Loop", "team/plans/Pay"];
-    let hidden = [&hidden[..], &["team/plans/Survey"]].concat();
+    let hidden = [&hidden[..], &["team/plans/Poll"]].concat();
     for (settings, files, hidden) in [
         ("type = drive", &[menu, minutes][..], &hidden[..]),
         ("type = onedrive\ndrive_id = d\ndrive_type = business", &[menu], &["team/plans/Notebook"]),
