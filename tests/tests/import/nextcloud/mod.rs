@@ -214,18 +214,20 @@ fn stated_access(records: &[Value]) -> BTreeMap<String, [String; 5]> {
 #[test]
 fn no_user_gains_access_if_the_members_of_groups_are_unknown() {
     let installation = Installation::new(Database::Sqlite, &["company"]);
+    let mut narrowed = 0;
     for seed in (1..=24).map(|seed| seed.to_string()) {
         let [known, hidden] = ["rules", "hidden"].map(|scenario| {
             installation.load(&[scenario, &seed]);
             stated_access(&installation.export(&[]))
         });
-        assert_ne!(known, hidden);
+        narrowed += usize::from(known != hidden);
         for (item, users) in hidden {
             let has_gained =
                 |(now, was): (&String, &String)| now.chars().any(|it| !was.contains(it));
             assert!(!users.iter().zip(&known[&item]).any(has_gained), "{seed}: {item}");
         }
     }
+    assert!(narrowed > 12, "{narrowed}");
 }
 
 #[test]

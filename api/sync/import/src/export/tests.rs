@@ -247,7 +247,7 @@ fn recycle_bins_snapshots_and_excluded_folders_stay_behind_unless_they_have_a_ro
     assert!(exported.skipped.len() == 8 && exported.kept.is_empty(), "{exported:?}");
     let exported = site.export(&format!("{map}\nS/#recycle,Bin,no")).unwrap();
     assert!(exported.ids.contains_key("team:bin/x/pay"));
-    let failure = site.export(&map.replace("old", "odl")).unwrap_err();
+    let failure = site.export(&map.replace("s/old", "s/odl")).unwrap_err();
     assert!(failure.line().contains("could end up in the share S"), "{}", failure.line());
 }
 
