@@ -11,7 +11,7 @@ use node_base::{name_forms, save_names};
 use crate::identify::departures::{Cause, Departure, Stage};
 use crate::identify::evidence::{Evidence, evidence};
 use crate::identify::matching::is_backup_path;
-use crate::tree::{Base, Inode, Local, Trees, ancestors, split};
+use crate::tree::{Base, Inode, Local, Trees, ancestors, below, split};
 
 /// How many items one key yields. The server combines fewer, and makes the result private beyond
 /// that.
@@ -91,6 +91,7 @@ impl<'a> Lineage<'a> {
                 match (key, evidence((from, base), (path, local))) {
                     (Key::Path(_), _) => base.is_folder() == local.is_folder(),
                     (_, Some(Evidence::Inode | Evidence::Unchanged | Evidence::Stamp)) => true,
+                    (_, Some(_)) if base.is_folder() && self.has_file_of(path, base.id()) => true,
                     // The file system reuses the number of a file that is gone.
                     (_, Some(Evidence::Name)) => {
                         *stage != Stage::Past || *cause == Cause::Superseded
@@ -103,6 +104,15 @@ impl<'a> Lineage<'a> {
             };
         let all = self.departures.get(&key).into_iter().flatten();
         all.filter(is_source).take(PER_KEY_MAX).map(|it| it.0.clone()).collect()
+    }
+
+    /// Returns whether an unchanged file of the folder `id` is below `top`.
+    fn has_file_of(&self, top: &str, id: &str) -> bool {
+        below(&self.trees.local, top).filter(|it| !it.1.is_folder()).any(|(path, local)| {
+            let all = self.departures.get(&Key::Inode(local.inode().number)).into_iter().flatten();
+            let mut own = all.map(|it| it.0).filter(|it| it.folders.iter().any(|it| it == id));
+            own.any(|it| evidence((&it.path, &it.base), (path, local)) == Some(Evidence::Unchanged))
+        })
     }
 
     fn synced(&self, path: &str) -> Departure {
