@@ -127,11 +127,16 @@ impl Ledger {
 
     pub(super) fn place(&mut self, item: usize, path: &str) {
         let (folder, name) = split(path);
-        self.items[item].parent = self.find(folder, None);
+        let parent = self.find(folder, None);
         name.clone_into(&mut self.items[item].name);
         if self.items[item].content.is_none() {
             self.folders.insert(name.to_owned(), item);
         }
+        self.set_parent(item, parent);
+    }
+
+    pub(super) fn set_parent(&mut self, item: usize, parent: Option<usize>) {
+        self.items[item].parent = parent;
         let Some(top) = self.items.iter().position(|it| it.role == Role::Restricted) else {
             return;
         };

@@ -164,7 +164,7 @@ impl<'a> Colleague<'a> {
                 })?;
                 self.note("moves", item, &format!(" into {}", self.known.path(folder)?));
                 for it in [ledger, &mut self.known] {
-                    it.items[item].parent = Some(folder);
+                    it.set_parent(item, Some(folder));
                 }
                 let mut target = json!({"target_share_id": self.share_id(folder)});
                 if let Some(id) = &self.known.items[folder].id {
