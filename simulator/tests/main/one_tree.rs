@@ -54,6 +54,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s197", "a file is renamed and saved while its earlier move is sent"),
         ("s1035", "without birth times, an empty folder leaves one that a colleague deletes"),
         ("s10244", "without birth times, a restricted folder is dragged out, and later back"),
+        ("s11113", "a colleague takes an edited file out of a folder just after its move"),
         ("s3660419062", "a file is created on a full disk, and dragged to another share"),
     ] {
         let output = simulator(&["replay", seed]);

@@ -123,7 +123,7 @@ impl<F: Facts> Decider<'_, F> {
         for (folder, items) in taken_out.into_iter().enumerate() {
             mount_taken_out(trees, &mut self.options, folder, items);
         }
-        if self.detach_left_behind(trees) {
+        if self.detach_left_behind(trees).await? {
             return Ok(Action::Rescan);
         }
         let matching = Matching::of(trees, &self.options);

@@ -220,7 +220,7 @@ impl<F: Facts> Decider<'_, F> {
     }
 
     /// The same with the id of the nearest folder that the server has.
-    fn nearest_end(&self, trees: &Trees, path: &str) -> DragEnd {
+    pub(crate) fn nearest_end(&self, trees: &Trees, path: &str) -> DragEnd {
         let (folder, below) = self.mounting.locate(path);
         let synced = self.mounting.mount(folder, below);
         let folders = chain(split(&synced).0).filter_map(|it| trees.remote.get(it));

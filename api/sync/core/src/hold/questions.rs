@@ -147,7 +147,7 @@ pub struct Questions {
     blocked: BTreeSet<String>,
 }
 
-async fn change<F: Facts>(
+pub(crate) async fn change<F: Facts>(
     facts: &F,
     from: &DragEnd,
     to: &DragEnd,

@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::decide::Decider;
 use crate::decision::Correction;
-use crate::facts::Facts;
+use crate::facts::{AccessChange, Facts};
+use crate::hold::questions::change;
 use crate::identify::departures::{Cause, Departure};
 use crate::identify::matching::is_backup_path;
 use crate::notes::MovedItem;
@@ -88,11 +89,11 @@ impl<F: Facts> Decider<'_, F> {
         orphans
     }
 
-    /// Keeps changes from following an item that did not move with its folder. Returns whether the
-    /// trees are outdated.
-    pub(crate) fn detach_left_behind(&mut self, trees: &Trees) -> bool {
+    /// Keeps changes from following an item that did not move with its folder, if that has other
+    /// readers. Returns whether the trees are outdated.
+    pub(crate) async fn detach_left_behind(&mut self, trees: &Trees) -> Result<bool, F::Error> {
         if !self.pass.is_first_slice || self.notes.iter().all(|it| it.moved.is_empty()) {
-            return false;
+            return Ok(false);
         }
         let (index, changed, mut found) =
             (PathIndex::of(trees), changed_locally(trees), BTreeSet::new());
@@ -106,10 +107,17 @@ impl<F: Facts> Decider<'_, F> {
             });
             found.extend(paths.map(str::to_owned));
         }
+        for path in found.clone() {
+            let there = index.remote[trees.base[&path].id()];
+            let [from, to] = [&*path, there].map(|it| self.nearest_end(trees, it));
+            if change(self.facts, &from, &to).await? == AccessChange::None {
+                found.remove(&path);
+            }
+        }
         if found.is_empty() && !self.is_joint() {
             self.notes[0].moved.retain(|id, moved| !index.missing_entries(id, moved).is_empty());
         }
-        self.detach(trees, &found)
+        Ok(self.detach(trees, &found))
     }
 
     /// Lets the changes at these base paths become new items with the old restrictions. The

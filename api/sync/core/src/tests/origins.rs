@@ -125,6 +125,19 @@ fn an_edit_stays_in_its_moved_folder_if_its_item_returns_to_the_old_readers() {
     assert_eq!(device.model.content_there("0/menu"), Some(4));
 }
 
+#[test]
+fn an_edit_follows_its_item_out_of_a_moved_folder_if_the_readers_are_the_same() {
+    let mut device = team();
+    let original = device.model.there["0/docs/menu"].clone();
+    device.disk.locked.insert("0/new/docs/menu".into());
+    run(&mut device, "mkdir new; their-rm docs/menu; mv docs new/docs");
+    device.disk.locked.clear();
+    device.model.there.insert("0/menu".into(), original);
+    run(&mut device, "write new/docs/menu");
+    assert!(is_synced(&device) && !device.model.there.contains_key("0/new/docs/menu"));
+    assert_ne!(device.model.content_there("0/menu"), Some(4));
+}
+
 /// Returns the declarations of a round as `PATH KIND`, with `-` before those for existing files.
 fn declared(round: &Round) -> String {
     let mut found = Vec::new();
