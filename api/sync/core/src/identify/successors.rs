@@ -54,11 +54,18 @@ impl<F: Facts> Decider<'_, F> {
     /// Passes on the restricted departures whose inode is now in another synced folder: those that
     /// the trees show, and the unsent files that were noted before.
     pub(super) fn share_carried(&mut self, trees: &Trees, mut departures: Vec<Departure>) {
-        let shown = departures.len();
+        let (shown, mut synced) = (departures.len(), None);
         for (folder, notes) in self.notes.iter().enumerate().filter(|_| self.is_joint()) {
             let all = notes.departures.values().map(|it| &it.departure);
             let unsent = all.filter(|it| matches!(it.cause, Cause::Superseded | Cause::Unlinked));
             for it in unsent.filter(|it| notes.was_restricted(it)) {
+                // An item that another folder syncs by now has the restrictions of its place there.
+                let all = trees.base.iter().map(|(path, base)| ((base.id(), base.inode()), path));
+                let synced = synced.get_or_insert_with(|| BTreeMap::from_iter(all));
+                let now = synced.get(&(it.base.id(), it.base.inode()));
+                if now.is_some_and(|path| self.mounting.locate(path).0 != folder) {
+                    continue;
+                }
                 let path = self.mounting.mount(folder, &it.path).into_owned();
                 departures.extend((!it.path.is_empty()).then(|| Departure { path, ..it.clone() }));
             }
