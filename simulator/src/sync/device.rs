@@ -93,7 +93,7 @@ pub(super) struct DeviceState {
     pub(super) has_private_items: bool,
     pub(super) has_user_changes: bool,
     /// Its watcher was stopped, or may have lost events.
-    has_missed_events: bool,
+    pub(super) has_missed_events: bool,
     /// The user answers each question about a move with no.
     pub(super) declines: bool,
     /// The items whose moves it has asked about.

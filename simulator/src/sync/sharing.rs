@@ -106,7 +106,11 @@ impl SyncFixture {
             match step {
                 OwnerStep::ShareParent => self.share(PARENT).await,
                 OwnerStep::Move(name) => self.move_to_archive(name).await,
-                OwnerStep::Revoke(name) => self.set_access(name, false).await,
+                OwnerStep::Revoke(name) => {
+                    // A client does not watch a folder that it may no longer read.
+                    self.users.devices[OUTSIDER].state().has_missed_events = true;
+                    self.set_access(name, false).await;
+                }
             }
             self.cluster.sleep(run.options.length() / 5).await;
             doubles.extend(self.second_paths());
