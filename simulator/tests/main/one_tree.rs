@@ -56,6 +56,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s10244", "without birth times, a restricted folder is dragged out, and later back"),
         ("s11113", "a colleague takes an edited file out of a folder just after its move"),
         ("s11409", "a folder that has left a restricted one is deleted, and created again"),
+        ("s11817", "two restricted files leave a share, and one of them is saved on its way"),
         ("s3660419062", "a file is created on a full disk, and dragged to another share"),
     ] {
         let output = simulator(&["replay", seed]);

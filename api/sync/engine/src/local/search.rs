@@ -81,8 +81,8 @@ pub(crate) struct MissingItems {
     by_inode: BTreeMap<u64, (String, Base)>,
     /// The paths that no other item has taken. A save before a drag leaves only the name.
     by_name: BTreeMap<String, String>,
-    /// A restricted file among them. Any changed file may have its content.
-    restricted: Option<String>,
+    /// The restricted files among them. Any changed file may have the content of each.
+    pub(crate) restricted: Vec<String>,
 }
 
 /// An item in another synced folder that may be a missing one.
@@ -103,14 +103,14 @@ impl MissingItems {
                 by_name.insert(split(path).1.to_owned(), path.to_owned());
             }
         }
-        Self { by_inode, by_name, restricted: None }
+        Self { by_inode, by_name, restricted: Vec::new() }
     }
 
     /// `is_restricted` takes a path of the base.
     pub(crate) fn with_restricted(mut self, is_restricted: impl Fn(&str) -> bool) -> Self {
         let files = self.by_inode.values().filter(|it| !it.1.is_folder()).map(|it| &it.0);
-        let mut gone = files.filter(|path| self.by_name.contains_key(split(path).1));
-        self.restricted = gone.find(|path| is_restricted(path)).cloned();
+        let gone = files.filter(|path| self.by_name.contains_key(split(path).1));
+        self.restricted = gone.filter(|path| is_restricted(path)).cloned().collect();
         self
     }
 
@@ -159,7 +159,7 @@ impl MissingItems {
         let (path, is_certain) = match (found, kind) {
             (Some((path, evidence)), _) => (path, evidence.is_same_inode()),
             (None, Kind::File { seen, .. }) => {
-                let restricted = self.restricted.as_ref().filter(|_| seen.ctime_ms >= since);
+                let restricted = self.restricted.first().filter(|_| seen.ctime_ms >= since);
                 (self.by_name.get(name).or(restricted)?, false)
             }
             (None, _) => return None,

@@ -235,7 +235,15 @@ impl Inquiry<'_> {
         let since = stored.or(self.state.seen()?).unwrap_or_default();
         let mut has_found = false;
         for other in others.iter().filter(|it| !it.root().starts_with(&self.pair.root)) {
-            for it in self.sightings(other, &missing, since).await? {
+            let sightings = self.sightings(other, &missing, since).await?;
+            // All of them wait if the joint plan is postponed.
+            if let Some(it) = sightings.iter().find(|it| !it.is_certain) {
+                let place = it.disk.to_string_lossy();
+                let suspect =
+                    |path: &String| (other.ledger.name(), place.to_string(), path.clone());
+                found.nominations.suspects.extend(missing.restricted.iter().map(suspect));
+            }
+            for it in sightings {
                 let place = it.disk.to_string_lossy().into_owned();
                 found.nominations.suspects.insert((other.ledger.name(), place, it.path.clone()));
                 let is_kept = self.state.view()?.nodes.get(trees.base[&it.path].id())?.is_some();

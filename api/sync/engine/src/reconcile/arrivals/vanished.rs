@@ -26,7 +26,9 @@ pub(super) fn find(
     let changed_at = |path: &str| host.inode_and_mtime(&root.join(path)).map(|it| it.1 / 1_000_000);
     let has_left = |row: &Row| {
         let above = || chain(split(&row.path).0).filter_map(changed_at).last().or(changed_at(""));
-        changed_at(&row.path).is_none() && above() >= Some(since)
+        // Another item may have taken its path.
+        let now = host.inode_and_mtime(&root.join(&row.path));
+        now.is_none_or(|it| !it.0.may_be(row.base.inode())) && above() >= Some(since)
     };
     let tops = ledger.synced(restricted.iter().map(String::as_str))?;
     if let Some((id, _)) = tops.iter().find(|it| has_left(it.1)) {
