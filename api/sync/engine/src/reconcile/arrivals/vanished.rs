@@ -27,8 +27,8 @@ pub(super) fn find(
     let has_left = |row: &Row| {
         let above = || chain(split(&row.path).0).filter_map(changed_at).last().or(changed_at(""));
         // Another item may have taken its path.
-        let now = host.inode_and_mtime(&root.join(&row.path));
-        now.is_none_or(|it| !it.0.may_be(row.base.inode())) && above() >= Some(since)
+        let (was, now) = (row.base.inode(), host.inode_and_mtime(&root.join(&row.path)));
+        now.is_none_or(|it| was.number != 0 && !it.0.may_be(was)) && above() >= Some(since)
     };
     let tops = ledger.synced(restricted.iter().map(String::as_str))?;
     if let Some((id, _)) = tops.iter().find(|it| has_left(it.1)) {
