@@ -57,6 +57,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s11113", "a colleague takes an edited file out of a folder just after its move"),
         ("s11409", "a folder that has left a restricted one is deleted, and created again"),
         ("s11817", "two restricted files leave a share, and one of them is saved on its way"),
+        ("s11957", "a file is swapped with one of its age before it becomes a conflict copy"),
         ("s3660419062", "a file is created on a full disk, and dragged to another share"),
     ] {
         let output = simulator(&["replay", seed]);

@@ -489,11 +489,16 @@ impl<'a> Executor<'a> {
     /// scan. If the user has put another item there, the rename is taken back.
     fn keep_beside(&self, from: &str, to: &str) -> std::io::Result<bool> {
         let (host, old, new) = (&self.pair.host, self.disk(from), self.disk(to));
+        let local = &self.round.trees.local;
+        let scanned = local.get(from).map(Local::inode).filter(|it| it.number != 0);
+        if scanned.zip(host.inode_and_mtime(&old)).is_some_and(|(was, now)| !was.may_be(now.0)) {
+            return Ok(false);
+        }
         match host.rename_no_replace(&old, &new) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
             renamed => renamed?,
         }
-        let (local, now) = (&self.round.trees.local, host.inode_and_mtime(&new).map(|it| it.0));
+        let now = host.inode_and_mtime(&new).map(|it| it.0);
         // Some file systems give a renamed file a new number, but no new birth time.
         let is_other = local.get(from).zip(now).is_some_and(|(was, now)| {
             was.inode().born != now.born
