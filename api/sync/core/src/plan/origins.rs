@@ -233,6 +233,9 @@ impl Origins {
         // The server gives the copy of a conflicting edit the permissions of its original.
         if original.base_version_id.is_some() {
             self.writes.remove(copy);
+        } else if origins.iter().any(|it| it.ids.len() > 1) {
+            // The original may have left the folder that restricted it.
+            return;
         }
         self.conflicts.insert(copy.to_owned(), original);
     }
