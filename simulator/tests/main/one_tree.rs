@@ -59,6 +59,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s11817", "two restricted files leave a share, and one of them is saved on its way"),
         ("s11957", "a file is swapped with one of its age before it becomes a conflict copy"),
         ("s12231", "a restricted file is saved and moved to where a colleague has moved it"),
+        ("s12025", "two users have edited a deleted file, and one restores it first"),
         ("s3660419062", "a file is created on a full disk, and dragged to another share"),
     ] {
         let output = simulator(&["replay", seed]);

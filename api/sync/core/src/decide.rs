@@ -168,9 +168,8 @@ impl<F: Facts> Decider<'_, F> {
         self.hold_failed(&mut steps);
         self.pace_deletions(trees, &counted, &mut steps, &mut out);
         out.fetches_patterns = !self.pass.is_last && steps.fetch_patterns_first();
-        let restores = self.restore_edited(trees, &steps.kept).await?;
-        if !restores.is_empty() {
-            return Ok(Action::Restore(restores));
+        if let Some(action) = self.restore_edited(trees, &steps.kept).await? {
+            return Ok(action);
         }
         if self.pass.file.is_none() {
             out.origins = self.origins(0, trees, &steps.kept, true);

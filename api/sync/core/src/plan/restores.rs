@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::carried::{CarriedChange, carried_changes};
 use crate::decide::Decider;
-use crate::decision::Restoration;
+use crate::decision::{Action, Restoration};
 use crate::facts::{Facts, Presence};
 use crate::identify::departures::Cause;
 use crate::identify::matching::Matching;
@@ -42,14 +42,14 @@ impl<F: Facts> Decider<'_, F> {
         Ok(restores)
     }
 
-    /// Returns the edited files that the steps would create again. Without any, it looks up the
+    /// Restores the edited files that the steps would create again. Without any, it looks up the
     /// other items that they replace.
     pub(crate) async fn restore_edited(
         &mut self,
         trees: &Trees,
         steps: &[Step],
-    ) -> Result<Vec<Restoration>, F::Error> {
-        let (mut former, mut restores) = (Vec::new(), Vec::new());
+    ) -> Result<Option<Action>, F::Error> {
+        let (mut former, mut restores, mut is_outdated) = (Vec::new(), Vec::new(), false);
         for step in steps {
             let base = trees.base.get(step.path()).filter(|_| step.sends_new_item());
             let Some(base) = base.filter(|it| !it.id().is_empty()) else { continue };
@@ -57,22 +57,32 @@ impl<F: Facts> Decider<'_, F> {
             if matches!(step, Step::Upload { .. })
                 && !base.is_folder()
                 && self.can_return(trees, step.path())?
-                && self.can_restore(base.id()).await?
+                && self.attempts.try_restore(base.id())
             {
-                restores.push(Restoration { id: base.id().to_owned(), entry: None });
+                let (presence, id) = (self.facts.look_up(base.id()).await?, base.id().to_owned());
+                // A colleague may have restored it since the pull.
+                is_outdated |= presence == Presence::Elsewhere;
+                restores.extend(
+                    (presence == Presence::Trashed).then_some(Restoration { id, entry: None }),
+                );
             }
+        }
+        if !restores.is_empty() {
+            return Ok(Some(Action::Restore(restores)));
+        } else if is_outdated {
+            return Ok(Some(Action::Rescan));
         }
         // An item that was moved out of this user's sight looks like a purged one. So what takes
         // the place of either is private.
         let mut hidden = BTreeSet::new();
         for (path, id) in former {
-            let is_open = restores.is_empty() && !is_within(&hidden, path);
+            let is_open = !is_within(&hidden, path);
             if is_open && !self.is_restricted(id) && !self.look_up_former(id).await? {
                 self.notes[0].marks.insert(id.to_owned(), Mark::Hidden);
                 hidden.insert(path.to_owned());
             }
         }
-        Ok(restores)
+        Ok(None)
     }
 
     /// An orphan would return to its old folder, and take the user's changes there.
