@@ -60,6 +60,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s11957", "a file is swapped with one of its age before it becomes a conflict copy"),
         ("s12231", "a restricted file is saved and moved to where a colleague has moved it"),
         ("s12025", "two users have edited a deleted file, and one restores it first"),
+        ("s12953", "a folder is dragged into one that is then excluded, and a colleague moves it"),
         ("s3660419062", "a file is created on a full disk, and dragged to another share"),
     ] {
         let output = simulator(&["replay", seed]);

@@ -119,7 +119,7 @@ impl Inquiry<'_> {
             is_beside(it) || it.owner.identity.is_empty() || volume(it) == volume(&own)
         };
         let mut near = Vec::from_iter(others.iter().filter(is_reachable));
-        self.missing_here(&near, &mut found).await?;
+        let mut unkept = self.missing_here(&near, &mut found).await?;
         // A colleague's move does not reach into a one-off copy elsewhere on the disk.
         near.retain(|it| it.owner.is_continuous || is_beside(it));
         near.retain(|it| own.can_join(it).unwrap_or(false));
@@ -127,6 +127,10 @@ impl Inquiry<'_> {
             self.vanished_there(&near, &mut found).await?;
             self.new_there(&near, &mut found).await?;
             self.missing_there(&near, &mut found).await?;
+            // A colleague has moved these to the share of another folder.
+            let moved = BTreeSet::from_iter(found.nominations.suspects.iter().map(|it| &*it.1));
+            unkept.retain(|path, _| moved.contains(self.round.trees.base[path].id()));
+            found.nominations.strays.append(&mut unkept);
         }
         for other in &others {
             let name = other.ledger.name();
@@ -215,11 +219,12 @@ impl Inquiry<'_> {
         }
     }
 
+    /// Returns the places of the items that it has found, and that have also left this share.
     async fn missing_here(
         &self,
         others: &[&Sibling],
         found: &mut Findings,
-    ) -> Result<(), StateError> {
+    ) -> Result<BTreeMap<String, String>, StateError> {
         let (Round { trees, scan, is_first, .. }, ledger) = (self.round, self.state.ledger());
         let is_restricted = |path: &str| {
             chain(path)
@@ -228,8 +233,9 @@ impl Inquiry<'_> {
         };
         let missing =
             Arc::new(search::MissingItems::of(scan, &trees.base).with_restricted(is_restricted));
+        let mut unkept = BTreeMap::new();
         if !is_first || missing.is_empty() {
-            return Ok(());
+            return Ok(unkept);
         }
         let stored: Option<i64> = ledger.load(SEARCHING_SINCE)?;
         let since = stored.or(self.state.seen()?).unwrap_or_default();
@@ -247,8 +253,9 @@ impl Inquiry<'_> {
                 let place = it.disk.to_string_lossy().into_owned();
                 found.nominations.suspects.insert((other.ledger.name(), place, it.path.clone()));
                 let is_kept = self.state.view()?.nodes.get(trees.base[&it.path].id())?.is_some();
-                if it.is_certain && is_kept && !trees.local.contains_key(&it.path) {
-                    found.nominations.strays.insert(it.path, it.disk.display().to_string());
+                if it.is_certain && !trees.local.contains_key(&it.path) {
+                    let strays = if is_kept { &mut found.nominations.strays } else { &mut unkept };
+                    strays.insert(it.path, it.disk.display().to_string());
                 }
                 has_found = true;
             }
@@ -256,7 +263,7 @@ impl Inquiry<'_> {
         if has_found != stored.is_some() {
             ledger.store(SEARCHING_SINCE, &has_found.then_some(since))?;
         }
-        Ok(())
+        Ok(unkept)
     }
 
     async fn vanished_there(
