@@ -52,6 +52,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::DropRestoredAcl => ("drop-restored-acl", "a restored item loses its ACL"),
         Bug::DropImportedAcls => ("drop-imported-acls", "a tenant import leaves out the ACLs"),
         Bug::ImportOverwritesEdit => ("import-overwrites", "an import overwrites a later edit"),
+        Bug::ShowUnfinishedJournal => ("unfinished-journal", "a journal shows half of a change"),
         Bug::CompleteFailedBackup => {
             ("complete-failed-backup", "a failed backup counts as complete")
         }
@@ -163,7 +164,7 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         }
         Bug::KeepDeletedTenantRows | Bug::DropImportedAcls => options.workload.tenants = true,
         Bug::KeepFirstDefaultQuota => options.workload.tenant_admins = 1,
-        Bug::ImportOverwritesEdit => {
+        Bug::ImportOverwritesEdit | Bug::ShowUnfinishedJournal => {
             options = Options { length_ms: 5_000, ..quiet(options) };
             options.workload.tenant_admins = 1;
         }

@@ -2,11 +2,11 @@
 
 use std::sync::atomic::Ordering;
 
-use api_types::v1::ResourceType;
 use api_types::v1::import::{
-    Attributed, Attribution, Attributions, ImportAccess, ImportComment, ImportFavorite, ImportLink,
-    ImportLogin, ImportPassword, ImportResult,
+    Attributed, Attribution, Attributions, ImportAccess, ImportComment, ImportFavorite,
+    ImportJournal, ImportJournalList, ImportLink, ImportLogin, ImportPassword, ImportResult,
 };
+use api_types::v1::{PageQuery, ResourceType};
 
 use crate::Client;
 use crate::call::Call;
@@ -75,6 +75,17 @@ impl Client {
     /// Writes or deletes a comment in another user's name. For super administrators.
     pub async fn import_comment(&self, comment: &ImportComment) -> Result<ImportResult, CallError> {
         self.ask(Call::post(&["admin", "import", "comments"]).json(comment)?).await
+    }
+
+    /// Lists the sources whose import can be continued.
+    pub async fn import_journals(&self) -> Result<Vec<ImportJournal>, CallError> {
+        let call = |page: PageQuery| Call::get(&["admin", "import", "journals"]).query(&page);
+        self.all_pages(call, |page: ImportJournalList| (page.journals, page.total)).await
+    }
+
+    /// Deletes the record of an import. What was imported stays.
+    pub async fn delete_import_journal(&self, id: &str) -> Result<(), CallError> {
+        self.tell(Call::delete(&["admin", "import", "journals", id])).await
     }
 
     /// Adds or removes another user's favorite.

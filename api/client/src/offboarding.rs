@@ -6,7 +6,7 @@ use api_types::v1::belongings::{
     DecideBelongings, DecidedBelongings, TransferBelongings, UndecidedBelongings,
 };
 use api_types::v1::offboarding::{
-    Offboarding, OffboardingPreview, OffboardingPreviewQuery, StartOffboarding,
+    AccountMerge, Offboarding, OffboardingPreview, OffboardingPreviewQuery, StartOffboarding,
 };
 
 use crate::Client;
@@ -46,6 +46,17 @@ impl Client {
         request: &StartOffboarding,
     ) -> Result<Offboarding, CallError> {
         self.ask(Call::post(&["admin", "users", user_id, "offboarding"]).json(request)?).await
+    }
+
+    /// Off-boards one of a person's two accounts, and gives the other all of its access.
+    pub async fn merge_accounts(
+        &self,
+        user_id: &str,
+        successor_id: &str,
+    ) -> Result<Offboarding, CallError> {
+        let mut request = AccountMerge::default();
+        successor_id.clone_into(&mut request.successor_id);
+        self.ask(Call::post(&["admin", "users", user_id, "merge"]).json(&request)?).await
     }
 
     /// Makes a successor responsible for belongings, so that an off-boarding does not end them.

@@ -10,8 +10,10 @@ use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 
 use crate::identity::{Directory, folded};
 
-const SOURCE_HEADERS: [&str; 6] = ["source", "sid", "account", "principal", "external", "from"];
-const TARGET_HEADERS: [&str; 6] = ["target", "scaidrive", "email", "user", "group", "to"];
+const SOURCE_HEADERS: [&str; 9] =
+    ["source", "sid", "account", "principal", "external", "from", "quelle", "konto", "von"];
+const TARGET_HEADERS: [&str; 10] =
+    ["target", "ziel", "scaidrive", "email", "user", "group", "to", "benutzer", "gruppe", "nach"];
 /// The first characters of a cell that a spreadsheet would run as a formula.
 const FORMULA_STARTS: [char; 4] = ['=', '+', '-', '@'];
 /// Enough for the 16,384 columns of a spreadsheet.
@@ -199,6 +201,12 @@ pub(crate) fn resolve(
     if problems.is_empty() { Ok(mappings) } else { Err(problems.join("; ")) }
 }
 
+/// Mail programs copy a recipient as `Doe, Jane <jane@example.com>`.
+fn address_in_brackets(text: &str) -> Option<&str> {
+    let (name, address) = text.strip_suffix('>')?.split_once('<')?;
+    (!name.contains('@')).then_some(address)
+}
+
 fn find_target(text: &str, directory: &Directory) -> Option<MappingTarget> {
     match folded(text).as_str() {
         "everyone" => return Some(MappingTarget::Everyone),
@@ -210,7 +218,8 @@ fn find_target(text: &str, directory: &Directory) -> Option<MappingTarget> {
     let found = by_id
         .filter(|principal| directory.has(*principal))
         .or_else(|| directory.with_email(text))
-        .or_else(|| directory.with_name(true, text));
+        .or_else(|| directory.with_name(true, text))
+        .or_else(|| directory.with_email(address_in_brackets(text)?));
     found.map(MappingTarget::Principal)
 }
 

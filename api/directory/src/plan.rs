@@ -221,3 +221,16 @@ pub(crate) fn new_memberships(source: &Snapshot, linked: &LinkedEntries) -> Vec<
     }
     changes
 }
+
+/// Returns the user name of each linked user. One that several entries have goes to none.
+pub(crate) fn logins(source: &Snapshot, linked: &LinkedEntries) -> Vec<(UserId, String)> {
+    let mut holders = BTreeMap::<String, Vec<_>>::new();
+    for (guid, login) in &source.logins {
+        holders.entry(login.to_lowercase()).or_default().push((guid, login));
+    }
+    let only = |holders: Vec<(&Vec<u8>, &String)>| {
+        let [(guid, login)] = holders[..] else { return None };
+        Some((linked.users.get(guid).filter(|user| !user.is_offboarded)?.id, login.clone()))
+    };
+    holders.into_values().filter_map(only).collect()
+}

@@ -63,7 +63,8 @@ impl<'a> Describer<'a> {
             // Lists are made before a removal becomes `LeaveMissingGroup`.
             Change::Skip { .. }
             | Change::LeaveMissingGroup { .. }
-            | Change::NotePassword { .. } => return None,
+            | Change::NotePassword { .. }
+            | Change::SetLogin { .. } => return None,
         };
         Some(ListedChange { key: plan::key(change), action, name: name.clone(), detail })
     }
@@ -137,7 +138,10 @@ impl TenantModel {
             Change::SaveGroup { existing, name, .. } => {
                 field::display_name("name", name).map_err(|_| Problem::InvalidValue)?;
                 match self.names.groups.get(&folded(name)).filter(|_| existing.is_none()) {
-                    Some(NameHolder::Local) if self.links_existing_groups => {
+                    Some(NameHolder::Local)
+                        if self.links_existing_groups
+                            || self.names.awaited.contains(&folded(name)) =>
+                    {
                         line.action = ListedAction::LinkGroup;
                     }
                     Some(_) => return Err(Problem::NameTaken),

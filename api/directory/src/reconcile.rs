@@ -110,6 +110,9 @@ impl SyncRun<'_> {
         if mode != SyncMode::DryRun {
             let linked = read_linked(ops, tenant).await?;
             self.commit(&integrations.report_paused(&linked)).await?;
+            if level >= feature::DIRECTORY_LOGINS {
+                Box::pin(self.set_logins(plan::logins(&source, &linked))).await?;
+            }
             let changes = ops.world.blocking(move || plan::new_memberships(&source, &linked)).await;
             self.commit(&changes).await?;
         }
@@ -119,6 +122,13 @@ impl SyncRun<'_> {
             }
         }
         Ok(summary)
+    }
+
+    async fn set_logins(&self, logins: Vec<(node_base::UserId, String)>) -> Result<(), OpError> {
+        let tenant = self.tenant;
+        let read = self.ops.read_local(move |it| directory_sync::new_logins(it, tenant, logins));
+        let new = read.await?.into_iter().map(|(user, login)| Change::SetLogin { user, login });
+        self.commit(&new.collect::<Vec<_>>()).await
     }
 
     async fn dry_run_model(&self, level: u32) -> Result<Option<TenantModel>, OpError> {

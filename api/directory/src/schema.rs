@@ -17,7 +17,7 @@ pub(crate) struct Schema {
 const ACTIVE_DIRECTORY: Schema = Schema {
     user_filter: "(objectCategory=person)(objectClass=user)(!(isCriticalSystemObject=TRUE))",
     user_attributes: "objectGUID objectSid sIDHistory mail userPrincipalName displayName cn \
-        userAccountControl accountExpires primaryGroupID pwdLastSet",
+        userAccountControl accountExpires primaryGroupID pwdLastSet sAMAccountName",
     // Security groups, except the built-in ones: each file server has its own of those.
     group_filter: "(objectClass=group)(groupType:1.2.840.113556.1.4.803:=2147483648)\
         (!(groupType:1.2.840.113556.1.4.803:=1))",
@@ -92,6 +92,18 @@ pub(crate) fn clean(text: &str) -> String {
 pub(crate) fn name(entry: &Entry) -> String {
     let names = ["displayName", "sAMAccountName", "cn"];
     clean(names.iter().find_map(|name| entry.text(name)).unwrap_or(&entry.dn))
+}
+
+/// Returns a user's name. The account's name is only for signing in.
+pub(crate) fn user_name(entry: &Entry) -> String {
+    clean(["displayName", "cn"].iter().find_map(|name| entry.text(name)).unwrap_or(&entry.dn))
+}
+
+/// Returns the name with which a user signs in to the directory, unless it could be an address.
+pub(crate) fn login(entry: &Entry) -> Option<String> {
+    let login = entry.text("sAMAccountName").or_else(|| entry.text("uid"))?.trim();
+    let is_plain = !login.contains(|it: char| it.is_control() || it == '@' || it == ':');
+    (is_plain && (1..=limits::EMAIL_MAX).contains(&login.len())).then(|| login.to_owned())
 }
 
 /// Returns the entry's addresses, the valid ones first.

@@ -96,6 +96,8 @@ pub(crate) struct Snapshot {
     pub(crate) users: Vec<SourceUser>,
     /// By the user's GUID.
     pub(crate) password_stamps: BTreeMap<Vec<u8>, PasswordStamp>,
+    /// The user names, by GUID.
+    pub(crate) logins: BTreeMap<Vec<u8>, String>,
     /// By GUID.
     pub(crate) groups: BTreeMap<Vec<u8>, SourceGroup>,
     pub(crate) skipped_users: SkippedEntries,
@@ -131,9 +133,10 @@ impl Snapshot {
                 let is_active = schema::is_active(&entry, settings.kind, now);
                 let stamp = schema::password_stamp(&entry);
                 snapshot.password_stamps.extend(stamp.map(|stamp| (ids.guid.clone(), stamp)));
+                snapshot.logins.extend(schema::login(&entry).map(|it| (ids.guid.clone(), it)));
                 snapshot.users.push(SourceUser {
                     ids,
-                    name: schema::name(&entry),
+                    name: schema::user_name(&entry),
                     emails,
                     is_active,
                 });

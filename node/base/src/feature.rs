@@ -337,3 +337,9 @@ pub const REPEATED_RCLONE_UPDATES: u32 = 7;
 pub const FOLDER_STAND_INS: u32 = 7;
 /// A file that sync restores for an edit returns without its links, if another user deleted it.
 pub const EDITED_RESTORES: u32 = 7;
+/// The server keeps an import's journal, and imports guests and a file server's permissions.
+pub const COMPLETE_IMPORTS: u32 = 7;
+/// Two accounts of one person can be merged.
+pub const ACCOUNT_MERGES: u32 = 7;
+/// A directory's users can sign in with their user names.
+pub const DIRECTORY_LOGINS: u32 = 7;

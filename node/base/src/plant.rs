@@ -124,6 +124,8 @@ pub enum Bug {
     CollectNewerShards,
     /// A repeated import overwrites a password, link or comment that has changed since.
     ImportOverwritesEdit,
+    /// An import's journal shows the parts of a change that was never completed.
+    ShowUnfinishedJournal,
     /// An infected version is delivered once a newer one has replaced it.
     SkipGateForOldVersions,
     /// The copy of a file is not queued for its virus scan.
@@ -141,7 +143,7 @@ pub enum Bug {
 }
 
 impl Bug {
-    pub const ALL: [Self; 66] = [
+    pub const ALL: [Self; 67] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -201,6 +203,7 @@ impl Bug {
         Self::IgnoreLockFile,
         Self::CollectNewerShards,
         Self::ImportOverwritesEdit,
+        Self::ShowUnfinishedJournal,
         Self::SkipGateForOldVersions,
         Self::ForgetCopyScan,
         Self::WrongDecoding,

@@ -42,6 +42,7 @@ pub(crate) async fn run(api: JsonClient) {
 }
 
 async fn run_round(api: &JsonClient) -> Option<[Entity; 2]> {
+    Box::pin(continue_journal(api)).await;
     let author = Box::pin(import_account(api)).await?;
     let share = holds::create_share(api).await?;
     let item = json!({"client_ref": "old", "path": "old"});
@@ -53,6 +54,28 @@ async fn run_round(api: &JsonClient) -> Option<[Entity; 2]> {
         Box::pin(entity.import_around_an_edit(api)).await;
     }
     Some(entities)
+}
+
+/// A pass completes one change of its journal, and stops within the next. Only the first counts.
+async fn continue_journal(api: &JsonClient) -> Option<()> {
+    let source = api.unique("source");
+    let path = format!("/admin/import/journals/{}", node_base::sha256(source.as_bytes()));
+    let part = |at: u64, is_last: bool| {
+        let mut body = json!({"action": "append", "writer": "pass", "data": "AAAA"});
+        (body["number"], body["is_last"]) = (json!(at), json!(is_last));
+        body
+    };
+    for body in [json!({"action": "claim", "writer": "pass", "name": source}), part(0, false)] {
+        api.change(Method::POST, &path, &body).await.is_done().then_some(())?;
+    }
+    let (done, register) =
+        (api.change(Method::POST, &path, &part(1, true)).await, format!("{path} parts"));
+    api.record_write(&done, register.clone(), json!(2));
+    done.is_done().then_some(())?;
+    api.change(Method::POST, &path, &part(2, false)).await;
+    let read = api.get(&format!("{path}/parts")).await;
+    api.record_read(&read, register, json!(read.body["parts"].as_array()?.len()));
+    Some(())
 }
 
 /// Imports a user's name and password. A repeated import must find the password, on any node.

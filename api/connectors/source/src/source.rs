@@ -78,6 +78,8 @@ pub struct Listing {
     /// Sorted by path, so a folder comes before its contents.
     pub entries: Vec<Entry>,
     pub problems: Vec<ScanProblem>,
+    /// The paths of recycle bins, lock files and other items that are never synchronized.
+    pub ignored: Vec<String>,
 }
 
 /// New content for a path whose parent folder exists.

@@ -11,7 +11,7 @@ use super::planning::{Decision, Planner, Snapshot};
 use super::review::{HeldFiles, digest};
 use super::source_tree::{SourceTree, inside};
 
-/// Every run skips the same paths, so only a dry run lists more of them than this.
+/// Every run skips the same paths, so one that starts by itself lists only this many.
 const EXAMPLES_MAX: usize = 10;
 
 /// Each list has limits of its own, so a long one never displaces another.
@@ -59,7 +59,7 @@ impl PathLists {
         lists
     }
 
-    fn add(&mut self, kind: PathListKind, path: &str) {
+    pub(super) fn add(&mut self, kind: PathListKind, path: &str) {
         let empty = || (PathList { kind, total: 0, paths: Vec::new() }, 0);
         let (list, bytes) = self.0.entry(kind).or_insert_with(empty);
         list.total += 1;
@@ -86,8 +86,9 @@ impl PathLists {
             self.add(PathListKind::Unmapped, principal.name.as_ref().unwrap_or(&principal.id));
         }
         let mut lists: Vec<PathList> = self.0.into_values().map(|(list, _)| list).collect();
+        let is_automatic = matches!(mode, RunMode::Scheduled | RunMode::Change);
         for list in &mut lists {
-            if mode != RunMode::DryRun && !matches!(list.kind, PathListKind::Held(_)) {
+            if is_automatic && !matches!(list.kind, PathListKind::Held(_)) {
                 list.paths.truncate(EXAMPLES_MAX);
             }
         }

@@ -81,6 +81,8 @@ struct State {
     /// The items whose ACL this run has replaced.
     replaced: BTreeSet<ItemId>,
     principals: BTreeMap<String, SourcePrincipal>,
+    /// The items with a reader who may not traverse a folder on the way.
+    narrowed: BTreeSet<String>,
     /// By path, as of the last pass without moves.
     authors: BTreeMap<String, Author>,
 }
@@ -127,6 +129,12 @@ impl Permissions {
         all.sort_by_key(|seen| (seen.target.is_some(), seen.denied_at.is_none()));
         all.truncate(PRINCIPALS_MAX);
         state.is_complete.then_some(all)
+    }
+
+    /// Returns the topmost items whose ACL admits a user whom a folder on the way stops.
+    pub(super) fn narrowed(&self) -> Vec<String> {
+        let state = lock(&self.state);
+        state.narrowed.iter().filter(|path| !state.is_below_narrowed(path)).cloned().collect()
     }
 
     fn note_principals(&self, path: &str, acl: &Acl) {
@@ -443,6 +451,17 @@ pub(super) fn upwards(path: &str) -> impl Iterator<Item = &str> {
 }
 
 impl State {
+    fn is_below_narrowed(&self, path: &str) -> bool {
+        let mut above = upwards(split(path).0).chain([""]);
+        !path.is_empty() && above.any(|folder| self.narrowed.contains(folder))
+    }
+
+    fn note_narrowed(&mut self, path: &str) {
+        if !self.is_below_narrowed(path) {
+            self.narrowed.insert(path.to_owned());
+        }
+    }
+
     fn touch(&mut self, mut path: &str) {
         while !self.is_complete && self.touched.insert(path.to_owned()) && !path.is_empty() {
             path = split(path).0;

@@ -59,6 +59,7 @@ impl SourceTree {
                 ambiguous.insert(normalized(&other.path, policy));
             }
         }
+        tree.skip_reasons.extend(listing.ignored.into_iter().map(|it| (it, SkipReason::System)));
         tree.entries.retain(|path, _| !is_within(&ambiguous, path));
         let excluded = &tree.excluded;
         tree.problems.retain(|path, _| !is_within(excluded, path));

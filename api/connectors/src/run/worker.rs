@@ -13,7 +13,7 @@ use api_ops::meta::command::connector::{
 };
 use api_ops::meta::query::connector::{self, ConnectorView};
 use api_ops::meta::query::directory_sync;
-use api_ops::meta::table::connector::{RunMode, RunReport};
+use api_ops::meta::table::connector::{PathListKind, RunMode, RunReport};
 use api_ops::meta::table::share::Shares;
 use api_ops::meta::{Reader, Refusal, TableError, table};
 use futures_util::future::BoxFuture;
@@ -264,6 +264,11 @@ impl Run {
 
     async fn store_lists(&self, progress: &mut Progress, end: &RunEnd) -> Result<(), Stop> {
         let principals = end.principals.as_deref().unwrap_or_default();
+        if self.ops().read_local(table::level::active).await? >= feature::COMPLETE_IMPORTS {
+            for path in self.permissions.iter().flat_map(Permissions::narrowed) {
+                progress.lists.add(PathListKind::Narrowed, &path);
+            }
+        }
         let lists = std::mem::take(&mut progress.lists).finish(self.planner.mode, principals);
         if lists.is_empty() {
             return Ok(());

@@ -15,7 +15,8 @@ use api_types::v1::PageQuery;
 use api_types::v1::directory_sync::{
     ConfirmDirectoryChanges, ConnectDirectoryQuery, DirectoryChangeList, DirectoryChangesQuery,
     DirectoryGroupList, DirectoryListType, DirectorySignIn, DirectorySync, DirectorySyncMode,
-    DirectorySyncSettings, DirectoryType, DisconnectDirectoryQuery, StartDirectorySync,
+    DirectorySyncSettings, DirectoryType, DirectoryUser, DirectoryUserList,
+    DisconnectDirectoryQuery, StartDirectorySync,
 };
 use axum::Json;
 use axum::extract::State;
@@ -33,6 +34,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(sync_directory))
         .routes(routes!(get_directory_sign_in, set_directory_sign_in))
         .routes(routes!(list_directory_groups))
+        .routes(routes!(list_directory_users))
         .routes(routes!(list_directory_changes))
         .routes(routes!(confirm_directory_changes))
 }
@@ -167,6 +169,27 @@ async fn list_directory_groups(
         state.ops.query(&call, move |tables, viewer| query::groups(tables, viewer, range)).await?;
     let mut list = DirectoryGroupList::default();
     list.groups = page.items.into_iter().map(present::directory_sync::group).collect();
+    list.total = page.total;
+    Ok(Json(list))
+}
+
+/// List the users who follow the directory
+#[route(get, path = "/admin/directory/users", tag = "people", params(PageQuery),
+    responses((status = 200, description = "A page of users.", body = DirectoryUserList)))]
+async fn list_directory_users(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(page): Query<PageQuery>,
+) -> Result<Json<DirectoryUserList>, ApiError> {
+    let range = bounds(page.limit, page.offset, limits::PAGE_MAX)?;
+    let page =
+        state.ops.query(&call, move |tables, viewer| query::users(tables, viewer, range)).await?;
+    let mut list = DirectoryUserList::default();
+    for (id, email, guid) in page.items {
+        let mut user = DirectoryUser::default();
+        (user.id, user.email, user.directory_id) = (id.to_string(), email, guid);
+        list.users.push(user);
+    }
     list.total = page.total;
     Ok(Json(list))
 }

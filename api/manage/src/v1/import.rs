@@ -1,5 +1,7 @@
 //! Handlers with which an import from another system sets what no ordinary route can.
 
+mod journals;
+
 use api_http::error::ApiError;
 use api_http::extract::{self, path_id};
 use api_http::response::Done;
@@ -7,13 +9,14 @@ use api_http::routing::{Routes, route, routes};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::import as command;
 use api_ops::meta::outcome::ResourceKind;
+use api_ops::meta::table::import::GroupBond;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::link::LinkSecrets;
 use api_ops::meta::table::people::Principal;
 use api_types::v1::import::{
-    Attributed, Attribution, Attributions, ImportAccess, ImportComment, ImportCommentContent,
-    ImportEntry, ImportFavorite, ImportLink, ImportLogin, ImportMember, ImportPassword,
-    ImportResult, ImportStatus,
+    Attributed, Attribution, Attributions, GroupBonds, ImportAccess, ImportComment,
+    ImportCommentContent, ImportEntry, ImportFavorite, ImportGuest, ImportLink, ImportLogin,
+    ImportMember, ImportPassword, ImportResult, ImportStatus, ImportedGuest,
 };
 use api_types::v1::shares::MemberType;
 use axum::Json;
@@ -27,7 +30,11 @@ use crate::state::ApiState;
 const _: () = assert!(api_types::v1::import::ATTRIBUTIONS_MAX == command::ATTRIBUTIONS_MAX);
 
 pub(crate) fn routes() -> Routes<ApiState> {
-    Routes::default()
+    journals::routes()
+        .routes(routes!(import_guest))
+        .routes(routes!(await_group))
+        .routes(routes!(set_group_bonds))
+        .routes(routes!(raise_acl))
         .routes(routes!(import_password))
         .routes(routes!(import_login))
         .routes(routes!(import_access))
@@ -263,5 +270,78 @@ async fn import_favorite(
         is_favorite: body.is_favorite,
     };
     state.ops.propose(&call, command).await?;
+    Ok(Done)
+}
+
+/// Import a guest
+///
+/// Requires an administrator. Returns the guest with this address, or creates one. No mail is sent,
+/// and the daily limits on invitations do not apply. The response is 409 if a user has the address.
+#[route(post, path = "/admin/import/guests", tag = "import", request_body = ImportGuest,
+    responses((status = 200, description = "The guest.", body = ImportedGuest)))]
+async fn import_guest(
+    State(state): State<ApiState>,
+    AuthenticatedJson(call, body): AuthenticatedJson<ImportGuest>,
+) -> Result<Json<ImportedGuest>, ApiError> {
+    let sponsor = optional_user("sponsor_id", body.sponsor_id.as_deref())?;
+    let command = command::ImportGuest { email: body.email, name: body.name, sponsor };
+    let mut guest = ImportedGuest::default();
+    guest.id = state.ops.propose(&call, command).await?.to_string();
+    Ok(Json(guest))
+}
+
+/// Let the directory take over an empty group
+///
+/// Requires an administrator. While the group has no members, directory sync links it to its group
+/// of the same name, also without `link_existing_groups`.
+#[route(put, path = "/admin/import/groups/{id}/awaited", tag = "import",
+    responses((status = 204, description = "The group waits for the directory.")))]
+async fn await_group(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Done, ApiError> {
+    let group = path_id(&id, ResourceKind::Group)?;
+    state.ops.propose(&call, command::AwaitGroup { group }).await?;
+    Ok(Done)
+}
+
+/// Tie a user's permissions to groups
+///
+/// Requires an administrator. When the user leaves the last group of a bond, its permissions are
+/// taken from their own entries on the resource. A user can have 5,000 bonds.
+#[route(post, path = "/admin/import/users/{id}/bonds", tag = "import", request_body = GroupBonds,
+    responses((status = 204, description = "The bonds are stored.")))]
+async fn set_group_bonds(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    AuthenticatedJson(call, body): AuthenticatedJson<GroupBonds>,
+) -> Result<Done, ApiError> {
+    let (user, mut bonds) = (path_id(&id, ResourceKind::User)?, Vec::new());
+    for bond in body.bonds {
+        let groups = bond.group_ids.iter().map(|id| extract::id("body", "group_ids", id));
+        bonds.push(GroupBond {
+            target: target_of("body", bond.resource_type, &bond.resource_id)?,
+            groups: groups.collect::<Result<_, _>>()?,
+            permissions: bond.permissions.into_iter().map(permission::permission_row).collect(),
+        });
+    }
+    state.ops.propose(&call, command::SetGroupBonds { user, bonds }).await?;
+    Ok(Done)
+}
+
+/// Give a share the ACL of a folder at its top
+///
+/// Requires an administrator. The folder must not inherit. Its contents then keep their access when
+/// they move to the top of the share.
+#[route(post, path = "/admin/import/folders/{id}/raise-acl", tag = "import",
+    responses((status = 204, description = "The share has the folder's entries.")))]
+async fn raise_acl(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Done, ApiError> {
+    let folder = path_id(&id, ResourceKind::Folder)?;
+    state.ops.propose(&call, command::RaiseAcl { folder }).await?;
     Ok(Done)
 }

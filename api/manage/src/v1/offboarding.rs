@@ -6,7 +6,7 @@ use api_http::limits::Cost;
 use api_http::response::Done;
 use api_http::routing::{Routes, route, routes};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
-use api_ops::meta::command::job::Offboard;
+use api_ops::meta::command::job::{Merge, Offboard};
 use api_ops::meta::command::people::TransferBelongings as Transfer;
 use api_ops::meta::outcome::{Refusal, ResourceKind};
 use api_ops::meta::query::belonging;
@@ -17,8 +17,8 @@ use api_ops::{Call, OpError};
 use api_types::v1::belongings::{Belonging, BelongingAction, TransferBelongings};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::offboarding::{
-    Offboarding, OffboardingCounts, OffboardingPreview, OffboardingPreviewQuery, OffboardingShare,
-    OffboardingSkip, StartOffboarding,
+    AccountMerge, Offboarding, OffboardingCounts, OffboardingPreview, OffboardingPreviewQuery,
+    OffboardingShare, OffboardingSkip, StartOffboarding,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -32,6 +32,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(get_offboarding, start_offboarding))
         .routes(Cost::LIST.of_api(routes!(preview_offboarding)))
         .routes(routes!(transfer_belongings))
+        .routes(routes!(get_merge, start_merge))
 }
 
 const fn counts(row: &HandoverCounts) -> OffboardingCounts {
@@ -199,4 +200,39 @@ async fn transfer_belongings(
     let command = Transfer { user, successor, belongings };
     state.ops.propose(&call, command).await.map_err(|it| explain_role(it, ApiError::from))?;
     Ok(Done)
+}
+
+/// Merge two accounts of one person
+///
+/// Off-boards this account. The successor first gets its deny entries, groups, memberships, allow
+/// entries, favorites and user name. Repeat the request to resume a job that was cancelled or has
+/// failed. Requires the scope `files:write` too.
+#[route(post, path = "/admin/users/{id}/merge", tag = "people",
+    params(("id" = String, Path)), request_body = AccountMerge,
+    responses((status = 202, description = "The off-boarding and its job.", body = Offboarding)))]
+async fn start_merge(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    AuthenticatedJson(call, body): AuthenticatedJson<AccountMerge>,
+) -> Result<(StatusCode, Json<Offboarding>), ApiError> {
+    let user = path_id(&id, ResourceKind::User)?;
+    let command = Merge { user, into: extract::id("body", "successor_id", &body.successor_id)? };
+    state.ops.propose(&call, command).await.map_err(|it| explain_role(it, ApiError::from))?;
+    Ok((StatusCode::ACCEPTED, show(&state, &call, user).await?))
+}
+
+/// Get the account that a user was merged into
+#[route(get, path = "/admin/users/{id}/merge", tag = "people", params(("id" = String, Path)),
+    responses((status = 200, description = "The merge.", body = AccountMerge)))]
+async fn get_merge(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<AccountMerge>, ApiError> {
+    let user = path_id(&id, ResourceKind::User)?;
+    let found = state.ops.query(&call, move |tables, by| query::merged_into(tables, by, user));
+    let missing = || ApiError::new(ErrorCode::NotFound, "This account has not been merged.");
+    let mut merge = AccountMerge::default();
+    merge.successor_id = found.await?.ok_or_else(missing)?.to_string();
+    Ok(Json(merge))
 }

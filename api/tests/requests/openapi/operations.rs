@@ -39,6 +39,11 @@ const TAGGED: &[&str] = &[
 const SCOPES: &[(&str, &str, &str)] = &[
     ("/admin/import/access/", "tenant:admin", "tenant:admin"),
     ("/admin/import/favorites", "tenant:admin", "tenant:admin"),
+    ("/admin/import/folders/", "tenant:admin", "tenant:admin"),
+    ("/admin/import/groups/", "tenant:admin", "tenant:admin"),
+    ("/admin/import/guests", "tenant:admin", "tenant:admin"),
+    ("/admin/import/journals", "tenant:admin", "tenant:admin"),
+    ("/admin/import/users/{id}/bonds", "tenant:admin", "tenant:admin"),
     ("/admin/import/links/", "tenant:admin", "tenant:admin"),
     ("/admin/import/", "admin:*", "admin:*"),
     ("/admin/partners/{id}/tenants", "partner:admin", "partner:admin"),

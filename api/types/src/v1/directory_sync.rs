@@ -261,3 +261,22 @@ pub struct DirectoryGroupList {
     pub groups: Vec<DirectoryGroup>,
     pub total: u64,
 }
+
+/// A user whose account follows the directory.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DirectoryUser {
+    /// The user's id in ScaiDrive.
+    pub id: String,
+    pub email: String,
+    /// The entry's id, as for a group.
+    pub directory_id: String,
+}
+
+/// One page of the users who follow the directory.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DirectoryUserList {
+    pub users: Vec<DirectoryUser>,
+    pub total: u64,
+}

@@ -1,7 +1,7 @@
 //! An import from another system: what it sets that no ordinary route can.
 
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use super::ResourceType;
 use super::links::LinkType;
@@ -298,4 +298,134 @@ impl ImportFavorite {
     ) -> Self {
         Self { user_id, resource_type, resource_id, is_favorite }
     }
+}
+
+/// A guest from another system.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ImportGuest {
+    pub email: String,
+    pub name: String,
+    /// The user whose quota the guest uses. Defaults to the caller.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sponsor_id: Option<String>,
+}
+
+/// The guest who has an imported address.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ImportedGuest {
+    /// The guest's user id.
+    pub id: String,
+}
+
+/// Permissions that a user has on a resource only while they are in one of some groups.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct GroupBond {
+    pub resource_type: ResourceType,
+    pub resource_id: String,
+    /// Up to 100. Without any, the bond is removed.
+    pub group_ids: Vec<String>,
+    /// They are taken from the user's own entries and membership.
+    pub permissions: Vec<PermissionName>,
+}
+
+impl GroupBond {
+    /// Returns the bond that removes an earlier one.
+    pub fn new((resource_type, resource_id): (ResourceType, String)) -> Self {
+        Self { resource_type, resource_id, group_ids: Vec::new(), permissions: Vec::new() }
+    }
+}
+
+/// Changes to the bonds of one user.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct GroupBonds {
+    /// Each replaces the user's bond on its resource.
+    pub bonds: Vec<GroupBond>,
+}
+
+/// The record of what was imported from one source.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ImportJournal {
+    /// The SHA-256 of the source's id, in hexadecimal.
+    pub id: String,
+    /// The source's name.
+    pub name: String,
+    /// When a pass last used it.
+    pub used_at: Time,
+}
+
+impl ImportJournal {
+    pub fn new(id: String, name: String, used_at: Time) -> Self {
+        Self { id, name, used_at }
+    }
+}
+
+/// A page of journals.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ImportJournalList {
+    pub journals: Vec<ImportJournal>,
+    pub total: u64,
+}
+
+/// What a writer does with a journal. It must `claim` the journal first, and then send a request
+/// at least once a minute until its `release`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum JournalAction {
+    #[default]
+    Claim,
+    Renew,
+    Append,
+    Release,
+}
+
+/// One step in writing a journal.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct WriteJournal {
+    pub action: JournalAction,
+    /// A text of up to 64 bytes that no other computer uses.
+    pub writer: String,
+    /// For `claim`: the source's name.
+    #[serde(default)]
+    pub name: String,
+    /// For `append`: the journal's `end` for the first part, and one more for each further one.
+    #[serde(default)]
+    pub number: u64,
+    /// For `append`: up to 256 KiB, in Base64.
+    #[serde(default)]
+    pub data: String,
+    /// For `append`: the part completes a change, which readers then see.
+    #[serde(default)]
+    pub is_last: bool,
+    /// With `is_last`: that change replaces all earlier parts.
+    #[serde(default)]
+    pub replaces_all: bool,
+}
+
+/// Selects the parts of a journal.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct JournalPartsQuery {
+    /// The number of the first part to return. Defaults to the journal's `first`.
+    pub from: Option<u64>,
+}
+
+/// Consecutive parts of a journal.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct JournalParts {
+    /// The number of the journal's first part.
+    pub first: u64,
+    /// The number after its last part. It equals `first` if the journal is empty or unknown.
+    pub end: u64,
+    /// In Base64.
+    pub parts: Vec<String>,
 }

@@ -122,3 +122,11 @@ pub struct Offboarding {
     #[serde(default)]
     pub belongings: Vec<Belonging>,
 }
+
+/// The merge of two accounts of one person.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct AccountMerge {
+    /// The active user whose account remains.
+    pub successor_id: String,
+}

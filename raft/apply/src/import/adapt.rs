@@ -115,6 +115,9 @@ pub(super) fn check_values(
     require::<Invitations>(tables, &|_, row| are_keys([&row.email]))?;
     require::<account_link::SignInNames>(tables, &|_, name| are_keys([&name]))?;
     require::<table::import::Logins>(tables, &|_, name| are_keys([&name]))?;
+    require::<table::import::ImportJournals>(tables, &|_, row| {
+        row.first <= row.end && row.end <= row.next && row.next < u64::from(u32::MAX)
+    })?;
     require::<account_link::AccountLinks>(tables, &|_, row| {
         are_keys([&row.identity.issuer, &row.identity.subject, &row.email])
     })?;

@@ -64,6 +64,43 @@ pub fn groups(
     Ok(pager.page())
 }
 
+/// Returns a page of the synced users, with their addresses and GUIDs. Requires an administrator.
+pub fn users(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (offset, limit): (u64, u32),
+) -> Result<Page<(UserId, String, String)>, Denied> {
+    let (tenant, mut pager) = (administered_tenant(viewer)?, Pager::new(offset, limit));
+    for (key, link) in table::all::<DirectoryUsers>(tables, &(tenant,))? {
+        let row = table::get::<Users>(tables, &key)?;
+        if let Some(row) = row.filter(|row| row.status != UserStatus::Deleted) {
+            pager.push((key.1, row.email, guid_text(&link.ids.guid)));
+        }
+    }
+    Ok(pager.page())
+}
+
+/// Returns those of these user names that their users lack, and that no account has.
+pub fn new_logins(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    logins: Vec<(UserId, String)>,
+) -> Result<Vec<(UserId, String)>, TableError> {
+    let mut new = Vec::new();
+    for (user, login) in logins {
+        if super::import::user_by_address_or_login(tables, tenant, &login)?.is_none() {
+            new.push((user, login));
+        }
+    }
+    Ok(new)
+}
+
+/// Returns whether an import has created a group for the directory, and it is still empty.
+pub fn is_awaited(tables: &dyn Reader, group: (TenantId, GroupId)) -> Result<bool, TableError> {
+    Ok(table::has::<table::import::AwaitedGroups>(tables, &group)?
+        && table::some::<GroupMembers>(tables, &group, 1)?.is_empty())
+}
+
 /// Only Active Directory's id is binary. Its first three parts are little-endian (MS-DTYP, 2.3.4).
 fn guid_text(guid: &[u8]) -> String {
     const PARTS: [&[usize]; 5] =
@@ -236,6 +273,8 @@ pub struct TakenNames {
     pub groups: BTreeMap<String, NameHolder>,
     /// The names of the deactivated users, by address. An entry with another name is not linked.
     pub leavers: BTreeMap<String, String>,
+    /// The groups that a sync takes over with any settings.
+    pub awaited: BTreeSet<String>,
 }
 
 pub fn taken_names(tables: &dyn Reader, tenant: TenantId) -> Result<TakenNames, TableError> {
@@ -259,6 +298,7 @@ pub fn taken_names(tables: &dyn Reader, tenant: TenantId) -> Result<TakenNames, 
             || table::has::<GroupProfiles>(tables, &key)?;
         let holder = if is_managed { NameHolder::Managed } else { NameHolder::Local };
         names.groups.insert(field::folded(&row.name), holder);
+        names.awaited.extend(is_awaited(tables, key)?.then(|| field::folded(&row.name)));
     }
     Ok(names)
 }

@@ -13,7 +13,7 @@ use raft_schema::table::identity::GrantKind;
 use raft_schema::table::job::Job;
 use raft_schema::table::link::LinkCounts;
 use raft_schema::table::lock::Locks;
-use raft_schema::table::offboarding::{Offboarding, Offboardings};
+use raft_schema::table::offboarding::{MergedUsers, Offboarding, Offboardings};
 use raft_schema::table::people::{Principal, User, UserStatus, Users};
 use raft_schema::table::quota::{QuotaTarget, Usage};
 use raft_schema::table::share::PrincipalShares;
@@ -156,6 +156,16 @@ pub fn get(
     let Some(row) = table::get::<Offboardings>(tables, &key)? else { return Ok(None) };
     let job = super::job::row(tables, row.job)?;
     Ok(Some((row, job)))
+}
+
+/// Returns the account that a user was merged into. Requires an administrator of its tenant.
+pub fn merged_into(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    user: UserId,
+) -> Result<Option<UserId>, Denied> {
+    get(tables, viewer, user)?;
+    Ok(table::get::<MergedUsers>(tables, &(viewer.tenant(), user))?)
 }
 
 /// Returns what a user has. It reads counters, so its cost does not depend on the number of files.

@@ -148,6 +148,11 @@ pub enum Change {
         old_phc: String,
         stamp: Option<PasswordStamp>,
     },
+    /// Gives a user the directory's user name, if it is free. From `feature::DIRECTORY_LOGINS`.
+    SetLogin {
+        user: UserId,
+        login: String,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

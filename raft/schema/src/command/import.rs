@@ -4,11 +4,14 @@
 //! returns a *stamp*, the digest of the value that it was given. A later command overwrites a value
 //! only if it names that value's stamp in `replaces`.
 
-use node_base::{AceId, FileId, PermissionSet, Role, Sha256, Timestamp, UserId, sha256};
+use node_base::{
+    AceId, FileId, FolderId, GroupId, PermissionSet, Role, Sha256, Timestamp, UserId, sha256,
+};
 use serde::{Deserialize, Serialize};
 
 use super::commands;
 use crate::table::acl::{AppliesTo, Effect, Target};
+use crate::table::import::GroupBond;
 use crate::table::item::ItemId;
 use crate::table::link::{LinkKind, LinkSecrets};
 use crate::table::people::Principal;
@@ -16,6 +19,7 @@ use crate::table::people::Principal;
 /// The most items, and versions of all of them, in one command.
 pub const ATTRIBUTIONS_MAX: usize = 1_000;
 pub const ATTRIBUTED_VERSIONS_MAX: usize = 10_000;
+pub const JOURNAL_PART_BYTES_MAX: usize = 256 << 10;
 
 commands! {
     /// An *operator* is a super administrator. The other commands need a tenant's administrator.
@@ -54,7 +58,47 @@ commands! {
         ImportFavorite { user: UserId, target: Target, is_favorite: bool } -> (), feature_level 6,
             by User, escalates_to Nothing, tenant_alive ViaCaller, guests Refused,
             scoped_tokens Refused;
+        /// Returns the guest with this address, or a new one who gets no invitation. The caller is
+        /// the default sponsor.
+        ImportGuest { email: String, name: String, sponsor: Option<UserId> } -> UserId,
+            feature_level 7, by User, escalates_to Nothing, tenant_alive ViaCaller, guests Refused,
+            scoped_tokens Refused;
+        /// Lets the directory's group of the same name take this one over while it is empty.
+        AwaitGroup { group: GroupId } -> (), feature_level 7, by User, escalates_to Nothing,
+            tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
+        /// Replaces the bonds that a user has on these targets. One without groups is removed.
+        SetGroupBonds { user: UserId, bonds: Vec<GroupBond> } -> (), feature_level 7, by User,
+            escalates_to Nothing, tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
+        /// Gives a share the ACL entries of a folder at its top, whose contents are to move there.
+        RaiseAcl { folder: FolderId } -> (), feature_level 7, by User, escalates_to Nothing,
+            tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
+        WriteJournal { id: Sha256, writer: String, step: Box<JournalStep> } -> (), feature_level 7,
+            by User, escalates_to Nothing, tenant_alive ViaCaller, guests Refused,
+            scoped_tokens Refused;
+        /// Empties a journal at once, and deletes some of its parts. Returns 0 when it is gone.
+        DeleteJournal { id: Sha256 } -> u32, feature_level 7, by User, escalates_to Nothing,
+            tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
     }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum JournalStep {
+    /// Becomes the writer, unless another one is active. It drops an incomplete change.
+    Claim {
+        name: String,
+    },
+    /// Stays the writer.
+    Renew,
+    /// Adds the next part. Repeating it changes nothing.
+    Append {
+        number: u64,
+        data: Vec<u8>,
+        /// The part completes a change.
+        is_last: bool,
+        /// That change replaces the whole log.
+        replaces_all: bool,
+    },
+    Release,
 }
 
 /// Returns the digest by which a later command names a value.

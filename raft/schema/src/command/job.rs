@@ -51,6 +51,10 @@ commands! {
         Offboard { user: UserId, successor: UserId, revokes_links: bool }
             -> JobId, feature_level 3, by User, escalates_to Nothing, tenant_alive ViaCaller,
             guests IfPermitted, scoped_tokens Refused;
+        /// Like `Offboard`, for two accounts of one person. `into` also gets the user's groups,
+        /// memberships, ACL entries, favorites and user name.
+        Merge { user: UserId, into: UserId } -> JobId, feature_level 7, by User,
+            escalates_to Nothing, tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
     }
 }
 

@@ -486,6 +486,9 @@ pub enum PathListKind {
     Unmapped,
     /// Has one hash of all held deletions, listed or not. Needs `feature::CONNECTOR_REVIEWS`.
     HeldDigest,
+    /// The topmost items whose ACL admits a user who may not traverse a folder on the way. Needs
+    /// `feature::COMPLETE_IMPORTS`.
+    Narrowed,
 }
 
 /// The rule that leaves a path out.

@@ -1,10 +1,11 @@
 //! What an import from another system leaves beside the ordinary rows. Needs feature level 6.
 
-use node_base::{PermissionSet, ShareId, TenantId, Timestamp, UserId, VersionId};
+use node_base::{GroupId, PermissionSet, Sha256, ShareId, TenantId, Timestamp, UserId, VersionId};
 use serde::{Deserialize, Serialize};
 
+use super::acl::Target;
 use super::item::{ItemId, Items};
-use super::people::Users;
+use super::people::{Groups, Users};
 use super::share::Shares;
 use super::tables;
 
@@ -23,6 +24,40 @@ tables! {
         where deleted_with Items[0, 1];
     ImportOverrides(1003, "import_overrides"): (TenantId, ShareId, UserId) => RecordedOverrides,
         owner Tenant, tenant_archive Omitted, where deleted_with Shares[0, 1];
+    /// By a digest of the source's id. This and those below need feature level 7.
+    ImportJournals(1200, "import_journals"): (TenantId, Sha256) => ImportJournal,
+        owner Tenant, tenant_archive Exported;
+    /// By number. Only the importer knows their format.
+    ImportJournalParts(1201, "import_journal_parts"): (TenantId, Sha256, u64) => Vec<u8>,
+        owner Tenant, tenant_archive Exported, where child_of ImportJournals[0, 1];
+    /// The groups that an import has created for a name that the directory may bring later.
+    AwaitedGroups(1202, "awaited_groups"): (TenantId, GroupId) => (),
+        owner Tenant, tenant_archive Exported, where deleted_with Groups[0, 1];
+    GroupBonds(1203, "group_bonds"): (TenantId, UserId) => Vec<GroupBond>,
+        owner Tenant, tenant_archive Exported, where deleted_with Users[0, 1];
+}
+
+/// What an import has done so far, as a log of numbered parts. One *writer* at a time extends it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ImportJournal {
+    /// The source's name.
+    pub name: String,
+    /// The log is the parts from `first` to before `end`. Earlier ones wait to be deleted.
+    pub first: u64,
+    pub end: u64,
+    /// The parts from `end` to before `next` are a change that is not complete yet.
+    pub next: u64,
+    /// `None` between passes.
+    pub writer: Option<String>,
+    pub written_at: Timestamp,
+}
+
+/// Permissions that a user has on a target only while they are in one of these groups.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupBond {
+    pub target: Target,
+    pub groups: Vec<GroupId>,
+    pub permissions: PermissionSet,
 }
 
 /// The permissions for which an importing administrator's override in a share has an audit event.

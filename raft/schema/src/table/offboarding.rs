@@ -19,6 +19,9 @@ tables! {
     FormerOwners(366, "former_owners"): (TenantId, Target) => Vec<UserId>,
         owner Tenant, tenant_archive Exported, on_item copy Nothing, move Nothing, restore Nothing,
         where deleted_with Items[0, 1], deleted_with Shares[0, 1];
+    /// The account that took over, if a user's latest off-boarding is a merge. Needs level 7.
+    MergedUsers(1204, "merged_users"): (TenantId, UserId) => UserId,
+        owner Tenant, tenant_archive Exported, where child_of Offboardings[0, 1];
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,6 +52,11 @@ pub enum Phase {
     RemoveEntries(Option<Target>),
     RemoveMemberships(Option<ShareId>),
     Done,
+    /// A merge has these phases before [`Self::Devices`]. Restrictions come first.
+    MergeDenials(Option<Target>),
+    MergeGroups,
+    MergeMemberships(Option<ShareId>),
+    MergeGrants(Option<Target>),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]

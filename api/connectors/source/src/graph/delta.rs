@@ -356,7 +356,7 @@ impl DriveTree {
         }
         entries.sort_unstable_by(|a, b| a.path.cmp(&b.path));
         problems.sort_unstable_by(|a, b| a.path.cmp(&b.path));
-        Listing { root: base.entry(String::new()), entries, problems }
+        Listing { root: base.entry(String::new()), entries, problems, ignored: Vec::new() }
     }
 }
 

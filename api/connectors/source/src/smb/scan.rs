@@ -49,7 +49,7 @@ pub(super) async fn scan(share: &Arc<Share>, descend: Descend<'_>) -> Result<Lis
     let (id, lineage) = (root.id.clone(), vec![root.id.clone()]);
     let top = Folder { path: String::new(), id, lineage, parent_index: 0, has_twin: false };
     let mut scan = Scan {
-        listing: Listing { root, entries: Vec::new(), problems: Vec::new() },
+        listing: Listing { root, entries: Vec::new(), problems: Vec::new(), ignored: Vec::new() },
         waiting: Vec::new(),
         excluded: Vec::new(),
         listed: BTreeMap::new(),
@@ -128,7 +128,8 @@ struct Scan<'a> {
 impl Scan<'_> {
     fn add(&mut self, folder: &Folder, contents: Contents) -> Result<(), SourceError> {
         let Contents { items, own_index: parent_index, .. } = contents;
-        if self.listing.entries.len() + self.listing.problems.len() + items.len() > ITEMS_MAX {
+        let Listing { entries, problems, ignored, .. } = &self.listing;
+        if entries.len() + problems.len() + ignored.len() + items.len() > ITEMS_MAX {
             return Err(SourceError::too_many_items());
         }
         let first = self.listed.entry(folder.id.clone()).or_insert_with(|| folder.path.clone());
@@ -152,6 +153,9 @@ impl Scan<'_> {
                 continue;
             };
             if names::is_ignored(&name) {
+                if !name.starts_with(names::TEMPORARY_PREFIX) {
+                    self.listing.ignored.push(join_path(&folder.path, &name));
+                }
                 continue;
             }
             let entry = attributes.entry(join_path(&folder.path, &name));

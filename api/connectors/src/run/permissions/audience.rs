@@ -91,6 +91,7 @@ pub(super) struct Gate {
     /// Most items have one of few ACLs. `None` stands for this gate itself.
     inner: Mutex<BTreeMap<Acl<Trustee>, Option<Arc<Gate>>>>,
     limited: Mutex<BTreeMap<Acl<Trustee>, Arc<Acl<Trustee>>>>,
+    stopping: Mutex<BTreeMap<Acl<Trustee>, bool>>,
 }
 
 impl Gate {
@@ -119,6 +120,19 @@ impl Gate {
     pub(super) fn is_closed(&self) -> bool {
         self.passing.as_ref().is_some_and(BTreeSet::is_empty)
             || self.caps.as_ref().is_some_and(|caps| caps.is_empty())
+    }
+
+    /// Returns whether an ACL lets a user read whom this gate stops.
+    pub(super) fn stops_a_reader(&self, acl: &Acl<Trustee>, all: &Memberships) -> bool {
+        let Some(passing) = &self.passing else { return false };
+        let mut cache = lock(&self.stopping);
+        if let Some(known) = cache.get(acl) {
+            return *known;
+        }
+        let mut stopped = all.users.difference(passing).filter(|user| user.is_some());
+        let stops = stopped.any(|user| all.rights(acl, *user) & Rights::READ != 0);
+        cache.insert(acl.clone(), stops);
+        stops
     }
 
     /// Returns the gate of a folder behind this one.

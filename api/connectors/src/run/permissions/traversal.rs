@@ -112,6 +112,10 @@ impl Run {
             gate = gate.enter(&acl, users);
             self.note_gate(permissions, path, &gate, acl.clone());
         }
+        // A Unix server stops the same users.
+        if theirs.unix_owner.is_none() && gate.stops_a_reader(&acl, users) {
+            lock(&permissions.state).note_narrowed(path);
+        }
         Ok(Some(gate.limit(acl, users)))
     }
 

@@ -32,6 +32,7 @@ fn present(list: PathList) -> Option<ConnectorPathList> {
         PathListKind::Skipped(SkipReason::FileType) => ConnectorListType::SkipFileType,
         PathListKind::Skipped(SkipReason::Pattern) => ConnectorListType::SkipPattern,
         PathListKind::Unmapped => ConnectorListType::Unmapped,
+        PathListKind::Narrowed => ConnectorListType::Narrowed,
         PathListKind::HeldDigest => return None,
     };
     Some(ConnectorPathList { kind, total: list.total, entries: list.paths })

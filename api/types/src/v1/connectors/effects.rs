@@ -34,6 +34,7 @@ pub struct ConnectorSummary {
 
 /// What a run does with the entries of a list. `held_` marks deletions that wait for a decision,
 /// and `skip_` names the rule that leaves a path out. `unmapped` lists users and groups.
+/// `narrowed` lists items that lose a reader who may not traverse a folder on the way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -55,6 +56,7 @@ pub enum ConnectorListType {
     /// A value from a later server. No server sends or accepts this variant.
     #[serde(skip_deserializing)]
     Unknown,
+    Narrowed,
 }
 
 /// The paths that a run treats in one way.

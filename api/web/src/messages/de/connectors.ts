@@ -168,6 +168,7 @@ export const connectorsText = {
     skip_file_type: 'Überspringen: anderer Dateityp',
     skip_pattern: 'Überspringen: fällt unter „Ausschließen“',
     unmapped: 'Nicht zugeordnete Benutzer und Gruppen',
+    narrowed: 'Weniger Leser, weil ein übergeordneter Ordner gesperrt ist',
   },
   mappings: 'Identitätszuordnungen',
   mappingsOf: (name: string) => `Identitätszuordnungen von ${name}`,

@@ -158,6 +158,7 @@ export const connectorsText = {
     skip_file_type: 'Skip: other file type',
     skip_pattern: 'Skip: matches “Leave out”',
     unmapped: 'Users and groups that are not mapped',
+    narrowed: 'Fewer readers, because a folder on the way is closed',
   },
 
   mappings: 'Identity mappings',

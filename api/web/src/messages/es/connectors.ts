@@ -179,6 +179,7 @@ export const connectorsText = {
     skip_file_type: 'Omitir: otro tipo de archivo',
     skip_pattern: 'Omitir: coincide con «Excluir»',
     unmapped: 'Usuarios y grupos sin asignar',
+    narrowed: 'Menos lectores, porque una carpeta superior está cerrada',
   },
 
   mappings: 'Asignación de identidades',

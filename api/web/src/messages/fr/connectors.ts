@@ -174,6 +174,7 @@ export const connectorsText = {
     skip_file_type: 'Ignorer\u00a0: autre type de fichier',
     skip_pattern: 'Ignorer\u00a0: correspond à «\u00a0Exclure\u00a0»',
     unmapped: 'Utilisateurs et groupes non associés',
+    narrowed: 'Moins de lecteurs, car un dossier parent est fermé',
   },
 
   mappings: 'Correspondances d’identités',

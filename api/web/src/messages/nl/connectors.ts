@@ -166,6 +166,7 @@ export const connectorsText = {
     skip_file_type: 'Overslaan: ander bestandstype',
     skip_pattern: 'Overslaan: valt onder ‘Uitsluiten’',
     unmapped: 'Niet-toegewezen gebruikers en groepen',
+    narrowed: 'Minder lezers, omdat een bovenliggende map gesloten is',
   },
   mappings: 'Identiteitstoewijzingen',
   mappingsOf: (name: string) => `Identiteitstoewijzingen van ${name}`,

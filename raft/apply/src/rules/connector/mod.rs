@@ -34,6 +34,8 @@ use super::audit::{self, Draft};
 use super::{Abort, Txn, permission};
 use crate::rules::authorize;
 
+/// The end of the address of a connector's account.
+pub(super) const ACCOUNT_DOMAIN: &str = "@connector.invalid";
 const CONNECTORS_MAX: usize = 100;
 const MAPPING_SOURCE_BYTES_MAX: usize = 512;
 
@@ -222,7 +224,7 @@ fn put_account(
         return Ok(user);
     }
     let row = User {
-        email: format!("{id}@connector.invalid").to_lowercase(),
+        email: format!("{id}{ACCOUNT_DOMAIN}").to_lowercase(),
         name: name.to_owned(),
         display_name: name.to_owned(),
         avatar_url: None,

@@ -42,15 +42,7 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &GuestCommand) -> Result<CommandOu
         GuestCommand::SetGuestPolicy { policy } => set_policy(txn, policy)?,
         GuestCommand::SetSponsor { guest, sponsor } => {
             let (tenant, _) = load_for_admin(txn, guest)?;
-            query::offboarding::require_successor(txn.reader(), (tenant, sponsor)).map_err(
-                |denied| match stop(denied) {
-                    Abort::Refused(_) => {
-                        let rule = "must be an active user, and no guest or service account";
-                        field::rule("sponsor_id", rule).into()
-                    }
-                    failed @ Abort::Failed(_) => failed,
-                },
-            )?;
+            require_sponsor(txn, (tenant, sponsor))?;
             set_sponsor(txn, (tenant, guest), sponsor)?;
         }
         GuestCommand::ConvertGuest { guest } => {
@@ -127,19 +119,70 @@ pub(crate) fn user_for_address(txn: &mut Txn<'_>, email: &str) -> Result<Address
     if active < feature::GUESTS {
         return Err(Refusal::LevelTooLow { needed: feature::GUESTS, active }.into());
     }
+    check_address(email)?;
+    require_sharing(txn, tenant, "email")?;
+    count_invitation(txn, "email")?;
+    let user = create(txn, tenant, (email, email), sponsor)?;
+    Ok(AddressedUser { user, is_guest: true, is_new: true })
+}
+
+/// Returns the guest with this address, or a new one. An import is not limited by the day.
+pub(crate) fn import(
+    txn: &mut Txn<'_>,
+    (email, name): (&str, &str),
+    sponsor: Option<UserId>,
+) -> Result<CommandOutput, Abort> {
+    let (email, (tenant, caller)) = (email.trim(), txn.author()?);
+    field::email("email", email)?;
+    match query::people::user_by_email(txn.reader(), tenant, email)? {
+        Some((user, row)) if row.is_guest() => {
+            return Ok(CommandOutput::User { user, created: false });
+        }
+        Some(_) => return Err(Refusal::AlreadyExists.into()),
+        None => {}
+    }
+    check_address(email)?;
+    require_sharing(txn, tenant, "email")?;
+    if let Some(sponsor) = sponsor {
+        require_sponsor(txn, (tenant, sponsor))?;
+    }
+    let user = create(txn, tenant, (email, name), sponsor.unwrap_or(caller))?;
+    Ok(CommandOutput::User { user, created: true })
+}
+
+fn require_sponsor(txn: &Txn<'_>, sponsor: (TenantId, UserId)) -> Result<(), Abort> {
+    query::offboarding::require_successor(txn.reader(), sponsor).map_err(|denied| {
+        match stop(denied) {
+            Abort::Refused(_) => {
+                let rule = "must be an active user, and no guest or service account";
+                field::rule("sponsor_id", rule).into()
+            }
+            failed @ Abort::Failed(_) => failed,
+        }
+    })
+}
+
+fn check_address(email: &str) -> Result<(), Refusal> {
     // Mail is the guest's only way in, so a pasted `Name <address>` or a list must not pass.
     let is_special =
         |c: char| matches!(c, '<' | '>' | '(' | ')' | '[' | ']' | ',' | ';' | ':' | '"' | '\\');
     let domain = email.rsplit('@').next().unwrap_or_default();
     if email.contains(is_special) || !domain.contains('.') || domain.split('.').any(str::is_empty) {
-        return Err(Refusal::invalid("email", Invalid::Email).into());
+        return Err(Refusal::invalid("email", Invalid::Email));
     }
-    require_sharing(txn, tenant, "email")?;
-    count_invitation(txn, "email")?;
+    Ok(())
+}
+
+fn create(
+    txn: &mut Txn<'_>,
+    tenant: TenantId,
+    (email, name): (&str, &str),
+    sponsor: UserId,
+) -> Result<UserId, Abort> {
     let row = User {
         email: email.to_owned(),
-        name: email.to_owned(),
-        display_name: email.to_owned(),
+        name: name.to_owned(),
+        display_name: name.to_owned(),
         avatar_url: None,
         status: UserStatus::Active,
         admin_role: None,
@@ -160,7 +203,7 @@ pub(crate) fn user_for_address(txn: &mut Txn<'_>, email: &str) -> Result<Address
     };
     table::put::<Guests>(txn.tables, &(tenant, user), &guest)?;
     record(txn, (tenant, user), "guest.invited", vec![("sponsor_id", sponsor.to_string())])?;
-    Ok(AddressedUser { user, is_guest: true, is_new: true })
+    Ok(user)
 }
 
 /// Applies the tenant's policy to a grant, before it is written. Passes for all but guests.

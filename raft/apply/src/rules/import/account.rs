@@ -41,6 +41,15 @@ pub(super) fn set_password(
 
 pub(super) fn set_login(txn: &mut Txn<'_>, user: UserId, login: Option<&str>) -> Result<(), Abort> {
     let (tenant, _) = load_for_admin(txn, user)?;
+    put_login(txn, (tenant, user), login)
+}
+
+/// Sets or removes a user name, without a permission check.
+pub(crate) fn put_login(
+    txn: &mut Txn<'_>,
+    (tenant, user): (TenantId, UserId),
+    login: Option<&str>,
+) -> Result<(), Abort> {
     let (old, login) = (query::import::login(txn.reader(), (tenant, user))?, login.map(str::trim));
     if old.as_deref() == login {
         return Ok(());

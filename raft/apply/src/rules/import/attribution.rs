@@ -1,11 +1,11 @@
 //! Gives imported items their owners, and their versions the original authors and dates.
 //!
 //! Only what the caller has written changes, so no user's work is attributed to another user, and
-//! a repeated command changes nothing.
+//! a repeated command changes nothing. The items of a deleted connector can get an owner too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::{FileId, TenantId, UserId};
+use node_base::{FileId, TenantId, UserId, feature};
 use raft_meta::query;
 use raft_schema::chain::Chain;
 use raft_schema::command::import::{ATTRIBUTED_VERSIONS_MAX, ATTRIBUTIONS_MAX, Attribution};
@@ -19,7 +19,7 @@ use raft_schema::table::people::{UserStatus, Users};
 use crate::rules::audit::{self, Draft};
 use crate::rules::item::tree::{id_string, save};
 use crate::rules::permission::owner;
-use crate::rules::{Abort, Txn, quota};
+use crate::rules::{Abort, Txn, connector, quota};
 
 /// Returns the number of items that changed.
 pub(super) fn apply(txn: &mut Txn<'_>, items: &[Attribution]) -> Result<u32, Abort> {
@@ -64,12 +64,24 @@ fn require_authors(txn: &Txn<'_>, tenant: TenantId, items: &[Attribution]) -> Re
     Ok(())
 }
 
+fn is_deleted_connector(txn: &Txn<'_>, account: (TenantId, UserId)) -> Result<bool, Abort> {
+    let is_it = |row: table::people::User| {
+        row.is_service_account
+            && row.status == UserStatus::Inactive
+            && row.email.ends_with(connector::ACCOUNT_DOMAIN)
+    };
+    Ok(txn.level()? >= feature::COMPLETE_IMPORTS
+        && table::get::<Users>(txn.reader(), &account)?.is_some_and(is_it))
+}
+
 fn set_owner(txn: &mut Txn<'_>, tenant: TenantId, wanted: &Attribution) -> Result<bool, Abort> {
     let (Some(new), (_, caller)) = (wanted.owner, txn.author()?) else { return Ok(false) };
     let Some(item) = table::get::<Items>(txn.reader(), &(tenant, wanted.item))? else {
         return Ok(false);
     };
-    if item.owner == new || item.created_by != caller {
+    if item.owner == new
+        || (item.created_by != caller && !is_deleted_connector(txn, (tenant, item.owner))?)
+    {
         return Ok(false);
     }
     let row = table::get::<Users>(txn.reader(), &(tenant, new))?;

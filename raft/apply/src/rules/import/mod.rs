@@ -3,6 +3,7 @@
 
 mod account;
 mod attribution;
+mod journal;
 pub(crate) mod password_hash;
 #[cfg(test)]
 mod tests;
@@ -12,14 +13,14 @@ use node_base::{Duration, Permission, PermissionSet, Sha256, UserId};
 use raft_schema::caller::Caller;
 use raft_schema::chain::Chain;
 use raft_schema::command::import::{ImportCommand, ImportOutcome, ImportStatus};
-use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
+use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
 use raft_schema::table;
-use raft_schema::table::import::{ImportOverrides, RecordedOverrides};
-use raft_schema::table::people::{Principal, User, UserStatus, Users};
+use raft_schema::table::import::{AwaitedGroups, ImportOverrides, RecordedOverrides};
+use raft_schema::table::people::{Groups, Principal, User, UserStatus, Users};
 
-use super::{Abort, Txn, authorize, comment, link, permission};
+use super::{Abort, Txn, authorize, comment, guest, link, permission};
 
-pub(crate) use account::forget_login;
+pub(crate) use account::{forget_login, put_login};
 
 /// An import's override of a permission in a share is audited again after this long.
 const OVERRIDE_INTERVAL: Duration = Duration::from_secs(3_600);
@@ -56,6 +57,22 @@ pub(super) fn run(txn: &mut Txn<'_>, command: &ImportCommand) -> Result<CommandO
         }
         ImportCommand::ImportFavorite { user, target, is_favorite } => {
             account::set_favorite(txn, *user, *target, *is_favorite)?;
+        }
+        ImportCommand::ImportGuest { email, name, sponsor } => {
+            return guest::import(txn, (email, name), *sponsor);
+        }
+        ImportCommand::AwaitGroup { group } => {
+            let key = (txn.author()?.0, *group);
+            if !table::has::<Groups>(txn.reader(), &key)? {
+                return Err(Refusal::NotFound(ResourceKind::Group).into());
+            }
+            table::put::<AwaitedGroups>(txn.tables, &key, &())?;
+        }
+        ImportCommand::SetGroupBonds { user, bonds } => permission::bonds::set(txn, *user, bonds)?,
+        ImportCommand::RaiseAcl { folder } => permission::imported_access::raise(txn, *folder)?,
+        ImportCommand::WriteJournal { id, writer, step } => journal::write(txn, *id, writer, step)?,
+        ImportCommand::DeleteJournal { id } => {
+            return journal::delete(txn, *id).map(CommandOutput::Processed);
         }
     }
     Ok(CommandOutput::Done)

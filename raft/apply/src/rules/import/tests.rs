@@ -3,9 +3,10 @@ use raft_meta::query;
 use raft_schema::caller::{Caller, UserCaller};
 use raft_schema::command::compliance::PutPolicy;
 use raft_schema::command::import::{
-    AccessChange, Attribution, ImportAccess, ImportAttributions, ImportComment, ImportFavorite,
-    ImportLink, ImportLogin, ImportOutcome, ImportPassword, ImportStatus, ImportedComment,
-    ImportedEntry, ImportedLink, ImportedMember, LinkTerms, RevokeImportedLink, VersionAttribution,
+    AccessChange, Attribution, DeleteJournal, ImportAccess, ImportAttributions, ImportComment,
+    ImportFavorite, ImportLink, ImportLogin, ImportOutcome, ImportPassword, ImportStatus,
+    ImportedComment, ImportedEntry, ImportedLink, ImportedMember, JournalStep, LinkTerms,
+    RevokeImportedLink, VersionAttribution, WriteJournal,
 };
 use raft_schema::command::mail::{Enqueue, SetSender};
 use raft_schema::command::notice::Follow;
@@ -18,7 +19,7 @@ use raft_schema::table::acl::{AppliesTo, Effect, Target};
 use raft_schema::table::audit::Events;
 use raft_schema::table::comment::{CommentTexts, Comments, KeptTexts};
 use raft_schema::table::compliance::{RetentionAction, RetentionTerms, RetentionTrigger, Subject};
-use raft_schema::table::import::VersionDates;
+use raft_schema::table::import::{ImportJournalParts, ImportJournals, VersionDates};
 use raft_schema::table::item::{ItemId, Items, Versions};
 use raft_schema::table::link::{LinkChange, LinkKeys, LinkKind, LinkRefusal, LinkSecrets, Links};
 use raft_schema::table::mail::{Mail, MailContent};
@@ -429,4 +430,40 @@ fn access_changes_at_once_and_an_allow_entry_beats_a_denial_in_layer_1() {
     assert_eq!(scene.rows::<table::acl::Acls>()[0].1.len(), 2);
     assert_eq!((scene.rows::<Favorites>().len(), scene.rows::<Notices>()), (1, notices));
     scene.tree.check();
+}
+
+#[test]
+fn a_journal_has_one_writer_and_drops_an_incomplete_change() {
+    let (mut scene, id) = (Scene::new(), sha256(b"source"));
+    let write =
+        |writer: &str, step| WriteJournal { id, writer: writer.to_owned(), step: Box::new(step) };
+    let claim = |writer| write(writer, JournalStep::Claim { name: "Old".to_owned() });
+    let part = |writer, number, byte, [is_last, replaces_all]: [bool; 2]| {
+        write(writer, JournalStep::Append { number, data: vec![byte], is_last, replaces_all })
+    };
+    let ends =
+        |scene: &Scene| scene.rows::<ImportJournals>().pop().map(|it| (it.1.first, it.1.end));
+    assert_eq!(scene.run_as(scene.tree.fixture.ann, claim("a")), Err(Refusal::RoleMissing));
+    scene.run(claim("a")).unwrap();
+    for step in [part("a", 0, 1, [true, false]), part("a", 0, 1, [true, false])] {
+        scene.run(step).unwrap();
+    }
+    scene.run(part("a", 1, 2, [false; 2])).unwrap();
+    for refused in [claim("b"), part("a", 1, 3, [true; 2]), part("a", 3, 3, [true; 2])] {
+        assert!(matches!(scene.run(refused), Err(Refusal::Invalid { .. })));
+    }
+    assert!(scene.run(DeleteJournal { id }).is_err());
+
+    scene.tree.fixture.pass(Duration::from_secs(60));
+    scene.run(claim("b")).unwrap();
+    assert!(scene.run(part("a", 1, 3, [true; 2])).is_err());
+    assert_eq!(ends(&scene), Some((0, 1)));
+    scene.run(part("b", 1, 4, [true; 2])).unwrap();
+    assert_eq!((ends(&scene), scene.rows::<ImportJournalParts>().len()), (Some((1, 2)), 1));
+    scene.run(write("b", JournalStep::Release)).unwrap();
+    scene.tree.check();
+    assert_eq!(scene.run(DeleteJournal { id }), Ok(CommandOutput::Processed(0)));
+    assert_eq!((ends(&scene), scene.rows::<ImportJournalParts>().len()), (None, 0));
+    let events = ["created", "deleted"].map(|it| scene.events(&format!("import.journal_{it}")));
+    assert_eq!(events, [1, 1]);
 }

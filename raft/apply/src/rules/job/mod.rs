@@ -75,6 +75,9 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &JobCommand) -> Result<CommandOutp
             super::offboarding::start(txn, (*user, *successor), *revokes_links)
                 .map(CommandOutput::Job)
         }
+        JobCommand::Merge { user, into } => {
+            super::offboarding::merge::start(txn, (*user, *into)).map(CommandOutput::Job)
+        }
     }
 }
 

@@ -5,7 +5,7 @@
 //! An end date that has passed *closes* a link: it expires, and takes the next terms that an import
 //! gives it. An importer does that when a change is refused, because a revoked link cannot return.
 
-use node_base::{LinkId, Sha256, TenantId, UserId, sha256};
+use node_base::{LinkId, Sha256, TenantId, UserId, feature, sha256};
 use raft_meta::access;
 use raft_meta::query::link::{self as query, LinkState};
 use raft_schema::caller::Scope;
@@ -66,6 +66,9 @@ pub(crate) fn put(
     match (outcome.status, stored) {
         (ImportStatus::Created, _) => create(txn, tenant, wanted)?,
         (ImportStatus::Updated, Some((key, link))) => update(txn, key, &link, wanted)?,
+        (ImportStatus::Kept, Some((key, link))) if replaces != Some(stamp) => {
+            tighten(txn, key, &link, wanted)?;
+        }
         _ => {}
     }
     Ok(outcome)
@@ -224,6 +227,38 @@ fn update(
         require_sharer(txn, key)?;
     }
     Ok(())
+}
+
+/// Gives a link that both sides have changed the more closed of each setting. It is disabled if
+/// neither is more closed, as with two passwords.
+fn tighten(
+    txn: &mut Txn<'_>,
+    key: (TenantId, LinkId),
+    old: &Link,
+    wanted: &ImportedLink,
+) -> Result<(), Abort> {
+    if old.revoked_at.is_some() || txn.level()? < feature::COMPLETE_IMPORTS {
+        return Ok(());
+    }
+    let (mut link, terms) = (old.clone(), &wanted.terms);
+    let settings = &mut link.settings;
+    settings.expires_at = settings.expires_at.into_iter().chain(terms.expires_at).min();
+    settings.max_downloads = settings.max_downloads.into_iter().chain(terms.max_downloads).min();
+    match (&old.settings.password, &terms.password_hash) {
+        (Some(ours), Some(theirs)) => settings.disabled |= ours != theirs,
+        (None, Some(theirs)) => {
+            settings.password = Some(theirs.clone());
+            link.secrets.signing_key = wanted.secrets.signing_key;
+        }
+        (_, None) => {}
+    }
+    match (old.kind, terms.kind) {
+        (LinkKind::Download, LinkKind::View) => link.kind = LinkKind::View,
+        (ours, theirs) => {
+            link.settings.disabled |= (ours == LinkKind::Upload) != (theirs == LinkKind::Upload);
+        }
+    }
+    if link == *old { Ok(()) } else { save(txn, key, old, &link) }
 }
 
 fn save(txn: &mut Txn<'_>, key: (TenantId, LinkId), old: &Link, link: &Link) -> Result<(), Abort> {

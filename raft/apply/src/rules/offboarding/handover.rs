@@ -8,7 +8,7 @@ use raft_meta::query;
 use raft_meta::query::link::{LinkControl, LinkState};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::Refusal;
-use raft_schema::table::acl::{AclsByTrustee, Target, Trustee};
+use raft_schema::table::acl::{AclsByTrustee, Effect, Target, Trustee};
 use raft_schema::table::audit::Category;
 use raft_schema::table::change::ChangeKind;
 use raft_schema::table::conflict::{Conflict, Conflicts};
@@ -22,6 +22,7 @@ use raft_schema::table::share::{PrincipalShares, ShareKind};
 use raft_schema::table::{self, Key, Rows, Table};
 use raft_schema::tables::TableError;
 
+use super::merge;
 use crate::rules::audit::{self, Draft};
 use crate::rules::job::restore::stop;
 use crate::rules::permission::owner;
@@ -78,6 +79,19 @@ pub(in crate::rules) fn advance(
         }
         Phase::RemoveMemberships(from) => job.remove_memberships(txn, from)?,
         Phase::Done => return Ok(()),
+        Phase::MergeDenials(from) => {
+            let next = job.merge_acls(txn, from, Effect::Deny)?;
+            next.map_or(Phase::MergeGroups, |_| Phase::MergeDenials(next))
+        }
+        Phase::MergeGroups => {
+            merge::copy_groups(txn, (tenant, leaver), job.state.successor)?;
+            Phase::MergeMemberships(None)
+        }
+        Phase::MergeMemberships(from) => job.merge_memberships(txn, from)?,
+        Phase::MergeGrants(from) => {
+            let next = job.merge_acls(txn, from, Effect::Allow)?;
+            next.map_or(Phase::Devices, |_| Phase::MergeGrants(next))
+        }
     };
     if job.state.phase == Phase::Done {
         job.record_completion(txn)?;
@@ -154,6 +168,20 @@ impl Handover<'_> {
         Ok(next.map_or(Phase::CopyEntries(None), |key| Phase::Shares(Some(key.2))))
     }
 
+    /// Returns a page of the targets whose ACLs name the leaver, and where the next page starts.
+    fn named_in(
+        &self,
+        txn: &Txn<'_>,
+        from: Option<Target>,
+    ) -> Result<(Vec<Target>, Option<Target>), TableError> {
+        let prefix = (self.tenant, Trustee::User(self.leaver));
+        let start = from.map(|target| (prefix.0, prefix.1, target));
+        // An edit can read other ACLs of the share.
+        let limit = self.rows.div_ceil(SCAN_FACTOR);
+        let (named, next) = read_page::<AclsByTrustee>(txn, &prefix, start.as_ref(), limit)?;
+        Ok((named.into_iter().map(|(key, ())| key.2).collect(), next.map(|key| key.2)))
+    }
+
     /// Edits a page of the ACLs that name the leaver, and returns where the next page starts.
     fn edit_acls(
         &self,
@@ -161,18 +189,51 @@ impl Handover<'_> {
         from: Option<Target>,
         edit: fn(&Succession, &mut Txn<'_>, &Chain) -> Result<(), Abort>,
     ) -> Result<Option<Target>, Abort> {
-        let prefix = (self.tenant, Trustee::User(self.leaver));
-        let start = from.map(|target| (prefix.0, prefix.1, target));
-        // An edit can read other ACLs of the share.
-        let limit = self.rows.div_ceil(SCAN_FACTOR);
-        let (named, next) = read_page::<AclsByTrustee>(txn, &prefix, start.as_ref(), limit)?;
-        for ((_, _, target), ()) in named {
+        let (targets, next) = self.named_in(txn, from)?;
+        for target in targets {
             if let Some(chain) = self.load(txn, target)? {
                 // An externally synced or full ACL stays. What it hides is reported as skipped.
                 let _ = txn.attempt(|txn| edit(&self.succession, txn, &chain))?;
             }
         }
-        Ok(next.map(|key| key.2))
+        Ok(next)
+    }
+
+    /// Repeats a page of the leaver's entries for the successor. A denial that cannot be repeated
+    /// fails the job, before the successor gets any access.
+    fn merge_acls(
+        &mut self,
+        txn: &mut Txn<'_>,
+        from: Option<Target>,
+        effect: Effect,
+    ) -> Result<Option<Target>, Abort> {
+        let (targets, next) = self.named_in(txn, from)?;
+        for target in targets {
+            let Some(chain) = self.load(txn, target)? else { continue };
+            match txn.attempt(|txn| self.succession.repeat_entries(txn, &chain, effect))? {
+                Ok(()) => {}
+                Err(refusal) if effect == Effect::Deny => return Err(refusal.into()),
+                Err(refusal) => self.skip(txn, id_text(target), &refusal)?,
+            }
+        }
+        Ok(next)
+    }
+
+    fn merge_memberships(
+        &mut self,
+        txn: &mut Txn<'_>,
+        from: Option<ShareId>,
+    ) -> Result<Phase, Abort> {
+        let (memberships, next) = self.memberships(txn, from)?;
+        let users = (self.leaver, self.state.successor);
+        for ((tenant, _, id), ()) in memberships {
+            if let Err(refusal) =
+                txn.attempt(|it| merge::copy_membership(it, (tenant, id), users))?
+            {
+                self.skip(txn, id.to_string(), &refusal)?;
+            }
+        }
+        Ok(next.map_or(Phase::MergeGrants(None), |key| Phase::MergeMemberships(Some(key.2))))
     }
 
     fn transfer_items(&mut self, txn: &mut Txn<'_>, from: Option<ItemId>) -> Result<Phase, Abort> {

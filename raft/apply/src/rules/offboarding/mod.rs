@@ -1,6 +1,7 @@
 //! Off-boarding: one commit ends a user's access, and a job hands their data to a successor.
 
 pub(super) mod handover;
+pub(super) mod merge;
 #[cfg(test)]
 mod tests;
 
@@ -13,7 +14,9 @@ use raft_schema::outcome::Refusal;
 use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::SettledBelongings;
 use raft_schema::table::job::ActiveJobs;
-use raft_schema::table::offboarding::{HandoverCounts, Offboarding, Offboardings, Phase};
+use raft_schema::table::offboarding::{
+    HandoverCounts, MergedUsers, Offboarding, Offboardings, Phase,
+};
 use raft_schema::table::people::{Principal, User, UserStatus, Users};
 use raft_schema::table::second_factor::SecondFactors;
 use raft_schema::{field, table};
@@ -68,6 +71,7 @@ pub(super) fn start(
         skipped: Vec::new(),
     };
     table::put::<Offboardings>(txn.tables, &key, &row)?;
+    table::delete::<MergedUsers>(txn.tables, &key)?;
     let payload = vec![
         ("successor_id", successor.to_string()),
         ("job_id", job.to_string()),
@@ -104,6 +108,7 @@ pub(super) fn reinstate(txn: &mut Txn<'_>, id: UserId) -> Result<(), Abort> {
     }
     require_idle(txn, (tenant, id))?;
     table::delete::<SettledBelongings>(txn.tables, &(tenant, id))?;
+    table::delete::<MergedUsers>(txn.tables, &(tenant, id))?;
     table::delete::<Offboardings>(txn.tables, &(tenant, id))?;
     if row.is_guest() {
         return Ok(());

@@ -151,6 +151,7 @@ pub(super) fn destroy(
         unlink(txn, tenant, group, user)?;
         feed::log_group_change(txn, (tenant, user), group)?;
         announce(txn, tenant, &touched, GroupChange { user, group, was_in: true })?;
+        permission::bonds::after_leaving(txn, (tenant, user), group)?;
     }
     for of in shares {
         share::drop_member(txn, tenant, of, Principal::Group(group))?;
@@ -227,6 +228,7 @@ pub(crate) fn leave(
     feed::log_group_change(txn, (tenant, user), group)?;
     let touched = affected_shares(txn.reader(), tenant, group)?;
     announce(txn, tenant, &touched, GroupChange { user, group, was_in: true })?;
+    permission::bonds::after_leaving(txn, (tenant, user), group)?;
     let payload = vec![("user_id", user.to_string())];
     let mut draft = Draft::info(Category::Admin, "group.member_removed", group, payload);
     let lifted = permission::denials::find_lifted(txn, (tenant, group), user, ACLS_MAX)?;

@@ -171,7 +171,7 @@ pub(crate) fn find_lifted(
     Ok(ids)
 }
 
-fn merge_entry(entries: &mut Vec<Entry>, new: Entry) {
+pub(super) fn merge_entry(entries: &mut Vec<Entry>, new: Entry) {
     match entries.iter_mut().find(|it| key(it) == key(&new)) {
         Some(entry) => entry.permissions = new.permissions | entry.permissions,
         None => entries.push(new),

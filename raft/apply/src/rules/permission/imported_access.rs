@@ -2,11 +2,12 @@
 //! notified, and suspended users are accepted.
 
 use node_base::limits::{ACL_ENTRIES_MAX, SHARE_MEMBERS_MAX};
-use node_base::{Role, Timestamp};
+use node_base::{FolderId, Role, Timestamp};
 use raft_schema::chain::Chain;
 use raft_schema::command::import::{AccessChange, ImportedEntry, ImportedMember};
 use raft_schema::outcome::{Invalid, Refusal};
 use raft_schema::table::acl::{AppliesTo, Effect, Entry, Grant, Target, Trustee};
+use raft_schema::table::item::ItemId;
 use raft_schema::table::share::Members;
 use raft_schema::{field, table};
 
@@ -59,6 +60,31 @@ pub(crate) fn apply(txn: &mut Txn<'_>, target: Target, wanted: &AccessChange) ->
     events
         .into_iter()
         .try_for_each(|(action, payload)| record(txn, tenant, action, target, payload))
+}
+
+/// Adds the entries of a folder at the top of a share to the share's ACL, in their order. What then
+/// moves from the folder to the top keeps its access.
+pub(crate) fn raise(txn: &mut Txn<'_>, folder: FolderId) -> Result<(), Abort> {
+    let (folder, (tenant, _)) =
+        (manageable(txn, Target::Item(ItemId::Folder(folder)))?, txn.author()?);
+    let own = load_acl(txn.reader(), tenant, &folder)?;
+    if folder.items.len() != 1 || own.inherits {
+        return Err(field::rule("id", "must be at the top of its share, and not inherit").into());
+    }
+    mirrored::check_edit(txn, &folder)?;
+    let root = manageable(txn, Target::Share(folder.share_id))?;
+    let mut acl = load_acl(txn.reader(), tenant, &root)?;
+    let is_plain = |entry: &Entry| !entry.is_link_mark() && !entry.is_owner_limit();
+    for entry in own.entries.into_iter().filter(is_plain) {
+        let is_same = |old: &Entry| *old == Entry { id: old.id, ..entry };
+        if !acl.entries.iter().any(is_same) {
+            acl.entries.retain(|old| !has_same_place(old, &entry));
+            acl.entries.push(Entry { id: txn.new_id(), ..entry });
+            let payload = NewEntry::of(&entry).payload();
+            record(txn, tenant, "permission.entry_added", root.target(), payload)?;
+        }
+    }
+    change(txn, &root, acl)
 }
 
 fn has_same_place(a: &Entry, b: &Entry) -> bool {

@@ -4,6 +4,7 @@
 //! entry with the previous ACL, from which sync clients learn what they have gained or lost.
 
 mod acl_store;
+pub(crate) mod bonds;
 pub(crate) mod denials;
 pub(crate) mod expiry;
 pub(crate) mod grant;

@@ -97,6 +97,38 @@ impl Succession {
         Ok(())
     }
 
+    /// Gives the successor a copy of each entry with this effect that names the leaver, in a merge.
+    /// A connector's next run would undo a copy, so there only a denial is repeated.
+    pub(crate) fn repeat_entries(
+        &self,
+        txn: &mut Txn<'_>,
+        chain: &Chain,
+        effect: Effect,
+    ) -> Result<(), Abort> {
+        let [theirs, trustee] = [&self.leaver, &self.successor].map(|it| Trustee::User(it.user()));
+        let mut acl = load_acl(txn.reader(), self.tenant, chain)?;
+        let mut copies = acl.entries.clone();
+        copies.retain(|it| (it.trustee, it.effect) == (theirs, effect) && it.is_live(txn.now));
+        if copies.is_empty() {
+            return Ok(());
+        } else if effect == Effect::Allow {
+            mirrored::check_edit(txn, chain)?;
+        }
+        for mut copy in copies {
+            if let Some(membership) = copy.membership {
+                copy.permissions = granted_by(txn, self.tenant, chain.share_id, membership)?;
+                end_with_membership(txn, self.tenant, &mut copy)?;
+            }
+            let copy = Entry { id: txn.new_id(), trustee, membership: None, ..copy };
+            if !copy.permissions.is_empty() {
+                let payload = NewEntry::of(&copy).payload();
+                super::denials::merge_entry(&mut acl.entries, copy);
+                record(txn, self.tenant, "permission.entry_added", chain.target(), payload)?;
+            }
+        }
+        change(txn, chain, acl)
+    }
+
     /// Returns whether an ACL in a folder may deny the leaver what the successor would inherit.
     fn contains_denial(&self, txn: &Txn<'_>, chain: &Chain) -> Result<bool, TableError> {
         let Target::Item(folder @ ItemId::Folder(_)) = chain.target() else { return Ok(false) };

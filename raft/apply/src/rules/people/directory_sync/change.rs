@@ -2,6 +2,7 @@
 
 use node_base::plant::{self, Bug};
 use node_base::{GroupId, TenantId, UserId, feature, limits};
+use raft_meta::query::directory_sync::is_awaited;
 use raft_meta::query::people::is_other_than_leaver;
 use raft_schema::command::directory_sync::Change;
 use raft_schema::outcome::{Refusal, ResourceKind};
@@ -18,7 +19,7 @@ use raft_schema::{field, table};
 use super::passwords::note_password_stamp;
 use crate::rules::audit::{self, Draft};
 use crate::rules::people::{account_link, provisioning, user};
-use crate::rules::{Abort, Txn, permission};
+use crate::rules::{Abort, Txn, import, permission};
 
 pub(super) fn apply(
     txn: &mut Txn<'_>,
@@ -60,7 +61,8 @@ pub(super) fn apply(
         Change::SetActive { user, .. }
         | Change::SetMember { user, .. }
         | Change::LeaveMissingGroup { user, .. }
-        | Change::NotePassword { user, .. } => {
+        | Change::NotePassword { user, .. }
+        | Change::SetLogin { user, .. } => {
             let row = table::get::<Users>(txn.reader(), &(tenant, *user))?;
             report.add_problem(&row.map(|row| row.email).unwrap_or_default(), problem);
         }
@@ -102,8 +104,7 @@ fn make(
             check_ids(ids)?;
             let existing = match existing {
                 Some(group) => Some(require_linked(txn, tenant, *group)?),
-                None if settings.link_existing_groups => link_group(txn, tenant, name)?,
-                None => None,
+                None => link_group(txn, tenant, name, settings.link_existing_groups)?,
             };
             let group = provisioning::save_group(txn, tenant, existing, Some(name), None)?;
             Ok(table::put::<DirectoryGroups>(txn.tables, &(tenant, group), ids)?)
@@ -122,6 +123,7 @@ fn make(
         Change::NotePassword { user, old_phc, stamp } => {
             return note_password_stamp(txn, (tenant, *user), old_phc, *stamp);
         }
+        Change::SetLogin { user, login } => return set_login(txn, (tenant, *user), login),
         Change::Skip { .. } => Ok(()),
         Change::RelinkUser { user, guid, .. } => {
             let link = table::get::<DirectoryUsers>(txn.reader(), &(tenant, *user))?;
@@ -146,6 +148,15 @@ fn make(
         }
     };
     result.map(|()| true)
+}
+
+/// A name that is taken or not valid is no problem, because the address still works.
+fn set_login(txn: &mut Txn<'_>, user: (TenantId, UserId), login: &str) -> Result<bool, Abort> {
+    let _ = txn.attempt(|txn| {
+        managed_user(txn, user.0, user.1)?;
+        import::put_login(txn, user, Some(login))
+    })?;
+    Ok(false)
 }
 
 fn check_ids(ids: &EntryIds) -> Result<(), Refusal> {
@@ -235,15 +246,23 @@ fn require_linked(txn: &Txn<'_>, tenant: TenantId, group: GroupId) -> Result<Gro
 }
 
 /// Takes over the group with this name, unless the directory or a SCIM client manages it.
-fn link_group(txn: &mut Txn<'_>, tenant: TenantId, name: &str) -> Result<Option<GroupId>, Abort> {
+/// Without `links_any`, only a group that an import has created for the directory is taken over.
+fn link_group(
+    txn: &mut Txn<'_>,
+    tenant: TenantId,
+    name: &str,
+    links_any: bool,
+) -> Result<Option<GroupId>, Abort> {
     field::display_name("name", name)?;
     let group = table::get::<GroupsByName>(txn.reader(), &(tenant, field::folded(name)))?;
     let Some(group) = group else { return Ok(None) };
     if table::has::<DirectoryGroups>(txn.reader(), &(tenant, group))?
         || table::has::<GroupProfiles>(txn.reader(), &(tenant, group))?
+        || !(links_any || is_awaited(txn.reader(), (tenant, group))?)
     {
         return Ok(None);
     }
+    table::delete::<table::import::AwaitedGroups>(txn.tables, &(tenant, group))?;
     let draft = Draft::info(Category::Admin, "directory.group_linked", group, Vec::new());
     audit::record(txn, tenant, draft)?;
     Ok(Some(group))
