@@ -3,6 +3,7 @@
 mod bad_input;
 mod conflict_copies;
 pub(crate) mod directory;
+mod file_server;
 mod infected;
 mod kept_back;
 mod permissions;

@@ -77,18 +77,3 @@ fn a_dry_run_predicts_the_quotas_of_shares_and_owners_in_a_later_pass() {
     }
     target.pass(&source, 0);
 }
-
-#[test]
-fn a_pass_warns_if_the_journal_of_an_earlier_import_is_missing() {
-    let (target, source) = (Target::start(), Source::new());
-    check(&target, &source, 0, &[]);
-    target.pass(&source, 0);
-    check(&target, &source, 0, &[]);
-    let other = source.root().with_file_name("other.journal").display().to_string();
-    for (flags, code) in [(&["--journal", &other, "--dry-run"][..], 5), (&["--journal", &other], 0)]
-    {
-        let ran = target.import(&source, flags);
-        assert_eq!(ran.code, Some(code), "{ran:?}");
-        assert!(ran.errors.contains("imported a second time"), "{ran:?}");
-    }
-}

@@ -73,3 +73,23 @@ fn a_link_is_closed_while_its_change_is_refused() {
         assert_eq!(visit(&target), 200, "{field}");
     }
 }
+
+#[test]
+fn a_link_that_both_sides_have_changed_gets_the_more_closed_settings() {
+    let (target, mut source) = (Target::start(), Source::new());
+    source.file("f", "A", "f", "content");
+    source.rest = vec![link()];
+    target.pass(&source, 0);
+    let shown = || target.get("/external/links")["links"][0].clone();
+    let path = format!("/external/links/{}", shown()["id"].as_str().unwrap());
+    target.send("PATCH", &path, json!({"max_downloads": 5}));
+    (source.rest[0]["password_hash"], source.rest[0]["max_downloads"]) = (HASH.into(), 9.into());
+    target.pass(&source, 5);
+    assert_eq!(visit(&target), 401);
+    assert_eq!([&shown()["max_downloads"], &shown()["status"]], [&json!(5), &json!("active")]);
+
+    // Neither of two passwords is more closed.
+    source.rest[0]["password_hash"] = HASH.replace("4WU2", "5WU2").into();
+    target.pass(&source, 5);
+    assert_eq!(shown()["status"], "disabled");
+}

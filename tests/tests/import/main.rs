@@ -9,6 +9,7 @@ mod bad_input;
 mod deletions;
 mod extras;
 mod forecast;
+mod journal;
 mod kills;
 mod limits;
 mod link_changes;

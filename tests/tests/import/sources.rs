@@ -244,6 +244,17 @@ fn an_s3_remote_arrives_and_later_passes_carry_its_changes() {
     ));
     let publish = || drop(succeed(site.rclone(&["sync", "source", "old:files"])));
     site.check_passes(["rclone", "old:files"], true, &publish);
+
+    // A browser would save the text, and not the compressed bytes.
+    fs::write(site.target.operator.path("page.txt"), "text").unwrap();
+    let mut gzip = Command::new("gzip");
+    gzip.arg("page.txt").current_dir(site.target.operator.home());
+    succeed(gzip);
+    let header = "--header-upload=Content-Encoding: gzip";
+    succeed(site.rclone(&["copyto", header, "page.txt.gz", "old:files/team/page.txt"]));
+    site.export(["rclone", "old:files"]);
+    site.import();
+    assert_eq!(site.target.operator.run(&["cat", "Sales:/page.txt"]).output, "text");
 }
 
 #[test]

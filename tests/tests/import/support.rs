@@ -39,7 +39,11 @@ impl Target {
     }
 
     pub(super) fn post(&self, path: &str, body: Value) {
-        let sent = self.runtime.block_on(self.api().send("POST", path, "", Some(body)));
+        self.send("POST", path, body);
+    }
+
+    pub(super) fn send(&self, method: &str, path: &str, body: Value) {
+        let sent = self.runtime.block_on(self.api().send(method, path, "", Some(body)));
         assert!(sent.as_ref().is_some_and(|(status, _)| *status < 300), "{sent:?}");
     }
 

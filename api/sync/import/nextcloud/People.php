@@ -33,6 +33,10 @@ final class People
     private array $directoryIds = [];
     /** @var list<array{string, string}> The teams' members who have no account, with the team. */
     private array $outsiders = [];
+    /** @var array<string, string> The users from LDAP, each with the UUID of its entry. */
+    private array $userEntries = [];
+    /** @var array<string, string> The random id that the Teams app gives each new account. */
+    private array $singleIds = [];
 
     public function __construct(private readonly Database $database)
     {
@@ -166,10 +170,13 @@ final class People
                 'login' => $row->textOrNull('user_ldap/uid') ?? self::id($user),
                 // At the next sign-in of a user from before this preference, it becomes -1.
                 'stamp' => $hasSignedIn ? $row->textOrNull('login/firstLogin') ?? '-1' : null,
+                'account_stamp' => $this->singleIds[$user] ?? null,
+                'directory_id' => ($this->userEntries[$user] ?? '') ?: null,
                 'password_hash' => $hash,
                 'quota_bytes' => $this->quota($row),
                 'is_disabled' => $this->isDisabled($user),
                 'is_guest' => $this->isGuest($user) ?: null,
+                'sponsor' => $this->isGuest($user) ? $row->textOrNull('guests/created_by') : null,
                 'is_admin' => $this->includes('group:admin', $user),
                 'language' => $row->textOrNull('core/lang'),
             ]);
@@ -219,7 +226,8 @@ final class People
     {
         $users = [];
         foreach ($this->database->all('ldap_user_mapping') as $row) {
-            $users["user:{$row->text('owncloud_name')}"] = [];
+            $users[$user = "user:{$row->text('owncloud_name')}"] = [];
+            $this->userEntries[$user] = $row->text('directory_uuid');
         }
         // This table also has the users of other sign-in services.
         foreach ($this->database->all('accounts') as $row) {
@@ -227,8 +235,11 @@ final class People
             $users["user:{$row->text('uid')}"] = ['name' => $name];
         }
         foreach ($this->database->all('guests_users') as $row) {
-            $users["user:{$row->text('uid')}"]
-                = ['name' => $row->text('displayname'), 'guest' => 1];
+            $users["user:{$row->text('uid')}"] = [
+                'name' => $row->text('displayname'),
+                'password' => $row->text('password'),
+                'guest' => 1,
+            ];
         }
         foreach ($this->database->all('users') as $row) {
             $users["user:{$row->text('uid')}"]
@@ -236,7 +247,7 @@ final class People
         }
         $sql = "SELECT * FROM {preferences} WHERE configkey IN
             ('email', 'quota', 'enabled', 'lang', 'lastLogin', 'uid', 'isDeleted', 'homePath',
-            'firstLogin', 'lostpassword')";
+            'firstLogin', 'lostpassword', 'created_by')";
         foreach ($this->database->rows($sql) as $row) {
             if (isset($users[$user = "user:{$row->text('userid')}"])) {
                 $users[$user]["{$row->text('appid')}/{$row->text('configkey')}"]
@@ -335,6 +346,10 @@ final class People
         // A member from another server can have the id of a local user.
         if ($type === 1 && $server === '') {
             $this->aliases["circle:{$row->text('single_id')}"] = "user:$id";
+            // A user is the only member of a circle of their own.
+            if ($row->text('circle_id') === $row->text('single_id')) {
+                $this->singleIds["user:$id"] = $row->text('single_id');
+            }
         }
         $isLocal = $server === '' && in_array($type, self::LOCAL_MEMBER_TYPES, true);
         $isPerson = $type < self::FIRST_CIRCLE_OF_APP && $row->int('level') > 0;

@@ -3,12 +3,14 @@
 //! The manifest is read only once. An export that overwrites it during the pass could otherwise
 //! make items look deleted.
 
+use std::borrow::Cow;
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use api_sync_engine::{Exit, Failure};
 
+use crate::aliases::Aliases;
 use crate::disk;
 use crate::findings::FindingKind;
 use crate::journal::Kind;
@@ -63,20 +65,24 @@ pub(crate) fn read(pass: &Pass, mut input: Input) -> Result<bool, Failure> {
     let mut intake = Intake { pass, items, records, has_gaps: false, has_ambiguous: false };
     let (manifest, mut count, mut end) = (&pass.options.manifest, 1_u64, None);
     let unreadable = |error| Failure::file("reading", manifest, &error);
-    let mut successors = Successors::default();
+    let (mut successors, aliases) = (Successors::default(), Aliases::open(pass)?);
     while let Some(line) = input.read().map_err(unreadable)? {
         let place = || format!("{}, line {}", manifest.display(), input.number());
         end = None;
         match line {
             Line::Record(Record::End(last)) => end = Some((last.records, count)),
-            Line::Record(record) => match successors.take(pass, &record, input.text())? {
-                None => intake.take(record, input.text(), &place)?,
-                Some(line) => {
-                    let text = line.to_string();
-                    let record = serde_json::from_value(line).map_err(|it| unreadable(it.into()));
-                    intake.take(record?, text.as_bytes(), &place)?;
+            Line::Record(mut record) => {
+                let mut text = Cow::Borrowed(input.text());
+                if let Some(line) = successors.take(pass, &record, &text)? {
+                    (record, text) = rewritten(line).map_err(unreadable)?;
                 }
-            },
+                if let Some(aliases) = &aliases
+                    && let Some(line) = aliases.take(&record, &text)?
+                {
+                    (record, text) = rewritten(line).map_err(unreadable)?;
+                }
+                intake.take(record, &text, &place)?;
+            }
             Line::Unknown(kind) => {
                 let detail = format!("this program does not know records of the type \"{kind}\"");
                 pass.report(FindingKind::LeftBehind, place(), detail);
@@ -98,6 +104,11 @@ pub(crate) fn read(pass: &Pass, mut input: Input) -> Result<bool, Failure> {
     let detail = format!("{problem}. Nothing is shared, revoked or deleted; export it again");
     pass.report(FindingKind::Failed, manifest.display().to_string(), detail);
     Ok(false)
+}
+
+fn rewritten(line: serde_json::Value) -> std::io::Result<(Record, Cow<'static, [u8]>)> {
+    let text = line.to_string().into_bytes();
+    Ok((serde_json::from_value(line)?, text.into()))
 }
 
 struct Intake<'a> {

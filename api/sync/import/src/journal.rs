@@ -1,18 +1,25 @@
-//! The journal: what earlier passes wrote to ScaiDrive, as tables of JSON values in one file.
+//! The journal: what earlier passes wrote to ScaiDrive, as tables of JSON values.
 //!
-//! One transaction is always open. A write is visible at once and durable at the next commit, so a
-//! kill leaves the state of a commit. The database's key is the table's name, a NUL and the key.
+//! The server keeps it, and a pass works on a copy in a local database, whose one transaction stays
+//! open. A write is visible at once, and durable at the next [`Pass::commit`](crate::Pass). The
+//! database's key is the table's name, a NUL and the key.
+
+mod changes;
+mod server;
 
 use std::collections::VecDeque;
 use std::fmt::Display;
 use std::ops::Bound;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use api_sync_engine::{Exit, Failure, Host};
 use redb::{Database, DatabaseError, ReadableTable, Table, TableDefinition, WriteTransaction};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+
+use self::changes::{Changes, Row};
+pub(crate) use self::server::{Lease, ServerCopy, journal_id};
 
 const ROWS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("rows");
 const CACHE_BYTES: usize = 32 << 20;
@@ -23,6 +30,8 @@ const PAGE_ROWS: usize = 256;
 pub(crate) const ITEMS: &str = "core.items";
 /// The user who owns a share's items, by the share's id in ScaiDrive.
 const OWNERS: &str = "core.owners";
+/// Has the text by which the server knows this copy. It is the only row that the file keeps.
+const WRITER: &str = "core.writer";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -46,14 +55,15 @@ pub struct Journal {
     transaction: Mutex<Option<WriteTransaction>>,
     database: Database,
     path: PathBuf,
-    is_durable: bool,
+    /// The writes since the last commit, once there is a server to send them to.
+    changes: Mutex<Option<Changes>>,
 }
 
 type Rows<'a> = Table<'a, &'static [u8], &'static [u8]>;
 
 impl Journal {
-    /// Opens or creates a journal, and locks it. Unless it `is_durable`, commits do nothing.
-    pub fn open(host: &Host, path: &Path, is_durable: bool) -> Result<Self, Failure> {
+    /// Opens or creates the database, and locks it.
+    pub fn open(host: &Host, path: &Path) -> Result<Self, Failure> {
         let mut builder = Database::builder();
         builder.set_cache_size(CACHE_BYTES);
         let database = host.files().open_database(&builder, path).map_err(|error| match error {
@@ -67,7 +77,7 @@ impl Journal {
         let _ = host.files().make_private(path);
         let transaction = database.begin_write().map_err(|error| failure(path, error))?;
         let transaction = Mutex::new(Some(transaction));
-        Ok(Self { transaction, database, path: path.to_owned(), is_durable })
+        Ok(Self { transaction, database, path: path.to_owned(), changes: Mutex::default() })
     }
 
     fn with_rows<T>(
@@ -94,12 +104,47 @@ impl Journal {
 
     pub fn put<T: Serialize>(&self, table: &str, key: &str, value: &T) -> Result<(), Failure> {
         let value = serde_json::to_vec(value).map_err(|error| self.failure(error))?;
-        let key = row_key(table, key);
-        self.with_rows(|rows| rows.insert(key.as_slice(), value.as_slice()).map(drop))
+        self.write((&row_key(table, key), Some(&value)))
     }
 
     pub fn remove(&self, table: &str, key: &str) -> Result<(), Failure> {
-        self.with_rows(|rows| rows.remove(row_key(table, key).as_slice()).map(drop))
+        self.write((&row_key(table, key), None))
+    }
+
+    fn write(&self, (key, value): Row<'_>) -> Result<(), Failure> {
+        let is_same = self.with_rows(|rows| {
+            let old = match value {
+                Some(value) => rows.insert(key, value)?,
+                None => rows.remove(key)?,
+            };
+            Ok(old.as_ref().map(redb::AccessGuard::value) == value)
+        })?;
+        match self.changes().as_mut().filter(|_| !is_same) {
+            Some(changes) => changes.add((key, value)).map_err(|error| self.failure(error)),
+            None => Ok(()),
+        }
+    }
+
+    fn changes(&self) -> MutexGuard<'_, Option<Changes>> {
+        self.changes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn clear(&self) -> Result<(), Failure> {
+        self.with_rows(|rows| rows.retain(|_, _| false))
+    }
+
+    /// Adds some of the rows after the key `after` to `changes`. Returns the last key, if any.
+    fn copy_page(&self, after: &[u8], changes: &mut Changes) -> Result<Option<Vec<u8>>, Failure> {
+        self.with_rows(|rows| {
+            let mut last = None;
+            let range = (Bound::Excluded(after), Bound::Unbounded);
+            for row in rows.range::<&[u8]>(range)?.take(PAGE_ROWS) {
+                let (key, value) = row?;
+                changes.add((key.value(), Some(value.value())))?;
+                last = Some(key.value().to_vec());
+            }
+            Ok(last)
+        })
     }
 
     /// Returns the rows whose keys start with `prefix`, in order. The journal may be written
@@ -110,16 +155,21 @@ impl Journal {
         Scan { journal: self, prefix, key_start: table.len() + 1, from, page }
     }
 
-    /// Makes all writes durable.
-    pub fn commit(&self) -> Result<(), Failure> {
-        if !self.is_durable {
-            return Ok(());
-        }
+    /// Returns the text by which the server knows this copy. A pass that is killed leaves it in the
+    /// file, so that the next one need not wait for the server to give up on that pass.
+    pub(crate) fn writer(&self, random: u128) -> Result<String, Failure> {
+        let writer = self.get(WRITER, "")?.unwrap_or_else(|| format!("{random:032x}"));
+        self.put(WRITER, "", &writer)?;
         let mut slot = self.transaction.lock().unwrap_or_else(PoisonError::into_inner);
         let transaction = slot.take().ok_or_else(|| self.failure("a write failed"))?;
         transaction.commit().map_err(|error| self.failure(error))?;
         *slot = Some(self.database.begin_write().map_err(|error| self.failure(error))?);
-        Ok(())
+        drop(slot);
+        self.remove(WRITER, "").map(|()| writer)
+    }
+
+    pub(crate) fn has_writer(&self) -> Result<bool, Failure> {
+        Ok(self.get::<String>(WRITER, "")?.is_some())
     }
 
     /// Returns a share, folder or file by its id in the manifest.
@@ -138,6 +188,18 @@ impl Journal {
         let (share, kind) = (share_id.to_owned(), Kind::Share);
         self.put(ITEMS, id, &Placed { share_id: share.clone(), id: share, kind })?;
         self.put(OWNERS, share_id, &item_owner)
+    }
+
+    /// Gives the items that later arrive for one account to another.
+    pub(crate) fn replace_item_owner(&self, old: &str, new: &str) -> Result<(), Failure> {
+        for row in self.scan::<Option<String>>(OWNERS, "") {
+            if let (share, Some(owner)) = row?
+                && owner == old
+            {
+                self.put(OWNERS, &share, &Some(new))?;
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn item_owner(&self, share_id: &str) -> Result<Option<String>, Failure> {
@@ -206,25 +268,21 @@ mod tests {
     use super::Journal;
 
     #[test]
-    fn only_committed_rows_last_and_a_scan_stays_in_its_table() {
+    fn a_file_keeps_only_its_writer_and_a_scan_stays_in_its_table() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("journal");
-        let open = |is_durable| Journal::open(api_sync_native::host(), &path, is_durable);
-        let journal = open(true).unwrap();
-        assert!(open(true).err().unwrap().line().contains("another import"));
+        let open = || Journal::open(api_sync_native::host(), &path);
+        let journal = open().unwrap();
+        assert!(open().err().unwrap().line().contains("another import"));
+        let writer = journal.writer(1).unwrap();
         for number in 0..600 {
             journal.put("a", &format!("{number:03}"), &number).unwrap();
         }
         journal.put("ab", "0", &0).unwrap();
-        journal.commit().unwrap();
-        journal.remove("a", "000").unwrap();
-        drop(journal);
-        let dry = open(false).unwrap();
-        dry.remove("a", "001").unwrap();
-        dry.commit().unwrap();
-        drop(dry);
-        let journal = open(true).unwrap();
         let values = |prefix| journal.scan::<u32>("a", prefix).map(|row| row.unwrap().1);
         assert!(values("").eq(0..600) && values("59").eq(590..600));
+        drop(journal);
+        let journal = open().unwrap();
+        assert_eq!((journal.writer(2).unwrap(), journal.scan::<u32>("a", "").count()), (writer, 0));
     }
 }

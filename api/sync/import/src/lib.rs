@@ -6,10 +6,12 @@
 //! Never here: server code, a write to the source, output to a terminal.
 
 mod access;
+mod aliases;
 pub mod content;
 mod disk;
 pub mod export;
 mod extras;
+pub mod file_server;
 pub mod findings;
 mod intake;
 pub mod journal;
@@ -19,7 +21,10 @@ mod pass;
 mod people;
 mod report;
 mod run;
+mod session;
 mod tree;
+mod workbook;
 
 pub use crate::pass::{Listed, Options, Pass, Records};
-pub use crate::run::{Summary, run};
+pub use crate::run::run;
+pub use crate::session::Summary;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::content::Content;
 use crate::disk;
 use crate::findings::{Finding, FindingKind, Findings};
-use crate::journal::{Journal, Kind};
+use crate::journal::{Journal, Kind, ServerCopy};
 use crate::manifest::{Header, Record};
 
 /// The scratch table of [`Listed`] items, by id.
@@ -35,6 +35,8 @@ pub struct Options {
     pub welcome: bool,
     /// Carries deletions although the export could not read a folder.
     pub allow_deletions: bool,
+    /// Imports although the server has traces of an import whose journal is gone.
+    pub again: bool,
     /// The server's first URL.
     pub server: String,
 }
@@ -54,6 +56,7 @@ pub struct Pass {
     pub header: Header,
     pub content: Content,
     pub journal: Journal,
+    pub(crate) server_copy: ServerCopy,
     /// Tables that last for this pass, and would not fit in memory.
     pub scratch: Journal,
     pub findings: Findings,
@@ -70,6 +73,11 @@ pub struct Pass {
 }
 
 impl Pass {
+    /// Makes the journal's writes durable. It does nothing in a dry run.
+    pub(crate) async fn commit(&self) -> Result<(), Failure> {
+        Box::pin(self.server_copy.commit(&self.journal)).await
+    }
+
     /// Returns the valid records, except the header, folders, files and the end.
     pub fn records(&self) -> Result<Records, Failure> {
         Records::open(self.folder.join(RECORDS_FILE))

@@ -419,7 +419,12 @@ Examples:
   scaidrive offboard ann@example.com --to bob@example.com --dry-run
   scaidrive offboard ann@example.com --to bob@example.com --revoke-links")]
     Offboard(crate::cli::offboard_args::OffboardArguments),
-    /// Move a company in from Nextcloud, a directory or an rclone remote (administrators)
+    /// Merge two accounts of one person (administrators)
+    #[command(after_help = "\
+Example:
+  scaidrive merge-accounts ann@imported.invalid --into ann@example.com --dry-run")]
+    MergeAccounts(crate::cli::offboard_args::MergeArguments),
+    /// Move a company in from Nextcloud, a file server or an rclone remote (administrators)
     #[command(after_help = "Example:\n  scaidrive import run company.jsonl --dry-run")]
     Import {
         #[command(subcommand)]

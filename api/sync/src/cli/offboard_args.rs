@@ -1,4 +1,4 @@
-//! The arguments of `offboard` and `belongings`.
+//! The arguments of `offboard`, `merge-accounts` and `belongings`.
 
 use clap::{Args, Subcommand};
 
@@ -21,6 +21,21 @@ pub(crate) struct OffboardArguments {
     /// Also wipe browsers and Nextcloud clients, which delete what they have not uploaded
     #[arg(long, requires = "wipe")]
     pub(crate) accept_data_loss: bool,
+    /// Show what would change, and change nothing
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Do not ask for confirmation
+    #[arg(short, long)]
+    pub(crate) yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct MergeArguments {
+    /// Account that ends: e-mail address, name or id
+    pub(crate) user: String,
+    /// Account that remains
+    #[arg(long, value_name = "USER")]
+    pub(crate) into: String,
     /// Show what would change, and change nothing
     #[arg(long)]
     pub(crate) dry_run: bool,

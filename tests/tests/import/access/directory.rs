@@ -1,11 +1,12 @@
 //! Groups that the source reads from LDAP, with a real OpenLDAP server.
 
 use serde_json::{Value, json};
-use tests::wait;
+use tests::{Client, wait};
 
-use super::people::user;
+use super::people::{file, user};
 use super::{Site, text};
 use crate::connectors::directory::Slapd;
+use crate::identity::sign_in_for_tokens;
 
 const EDIT: [&str; 4] = ["read", "write", "create", "delete"];
 
@@ -80,14 +81,14 @@ fn grants_go_to_the_synced_group_and_follow_the_directory() {
     assert_eq!(site.admin.list("/admin/groups", "groups").len(), synced.len());
     assert_eq!(site.held("Team", members), [5, 1, 4]);
     assert_eq!(site.held("Pay", members), [0, 0, 0]);
-    site.assert_reported(&["changed,Team,ann,", "share", "stays if they leave the group"]);
+    site.assert_reported(&["changed,Team,ann,", "share", "ends when they leave the group"]);
     assert!(!site.report().contains("does not follow"), "{}", site.report());
 
     slapd.replace("Staff", "member", Some("cn=Bob,dc=test"));
     site.sync();
-    assert_eq!(site.held("Team", members), [1, 4, 0]);
+    assert_eq!(site.held("Team", members), [0, 4, 0]);
     site.import_cleanly("old", &records, &[]);
-    assert_eq!(site.held("Team", members), [1, 4, 0]);
+    assert_eq!(site.held("Team", members), [0, 4, 0]);
     assert_eq!(site.held("Pay", members), [0, 0, 0]);
 }
 
@@ -111,5 +112,94 @@ fn a_local_namesake_gets_nothing_and_a_copy_is_reported_until_its_group_is_synce
     assert_eq!(site.held("Team", ["bob", "zoe"]), [0, 4]);
     slapd.replace("Staff", "member", Some("cn=Bob,dc=test"));
     site.sync();
-    assert_eq!(site.held("Team", ["ann", "bob", "zoe"]), [1, 4, 0]);
+    assert_eq!(site.held("Team", ["ann", "bob", "zoe"]), [0, 4, 0]);
+}
+
+#[test]
+fn the_directory_takes_over_an_empty_group_of_a_map_and_its_users_sign_in_by_name() {
+    let (site, slapd) = (Site::start(Vec::new()), Slapd::start());
+    let group = |id: &str| json!({"type": "group", "id": id, "name": id, "use_existing": true});
+    let mut records = vec![json!({"type": "share", "id": "t", "kind": "team", "name": "Team"})];
+    for id in ["Staff", "unix"] {
+        let grant = json!({"type": "grant", "item": "t", "group": id, "permissions": EDIT});
+        records.splice(..0, [group(id)]);
+        records.push(grant);
+    }
+    for _ in 0..2 {
+        site.import_cleanly("old", &records, &[]);
+        site.assert_reported(&["access_lost,Group Staff", "no members"]);
+    }
+    // A group that an administrator has filled is theirs.
+    let groups = site.admin.list("/admin/groups", "groups");
+    let unix = text(&groups.iter().find(|group| group["name"] == "unix").expect("a group")["id"]);
+    let member = json!({"user_id": site.id("root")});
+    site.admin.send("POST", &format!("/admin/groups/{unix}/members"), Some(member));
+    site.connect(&slapd);
+    assert_eq!(site.held("Team", ["ann", "bob", "zoe"]), [4, 0, 4]);
+    site.import_cleanly("old", &records, &[]);
+    assert!(!site.report().contains("no members"), "{}", site.report());
+
+    site.admin.send("PUT", "/admin/directory/sign-in", Some(json!({"enabled": true})));
+    sign_in_for_tokens(&site.server, "Bob", "directory password");
+}
+
+#[test]
+fn a_synced_account_is_found_by_its_entry_and_two_accounts_are_merged() {
+    let (site, slapd) = (Site::start(Vec::new()), Slapd::start());
+    let grant =
+        |item: &str| json!({"type": "grant", "item": item, "user": "b", "permissions": EDIT});
+    let link = json!({
+        "type": "link", "id": "1", "item": "mine.txt", "creator": "b", "kind": "download",
+        "token": "FirstOldToken01",
+    });
+    let mut records = vec![
+        user("b", &json!({"email": null})),
+        json!({"type": "group", "id": "g", "name": "Local", "members": ["b"]}),
+        json!({"type": "share", "id": "h", "kind": "personal", "owner": "b"}),
+        file("mine.txt", "h"),
+        json!({"type": "share", "id": "t", "kind": "team", "name": "Team"}),
+        json!({"type": "folder", "id": "Pay", "parent": "t", "name": "Pay"}),
+        json!({"type": "share", "id": "u", "kind": "team", "name": "Other"}),
+        file("plan.txt", "u"),
+        json!({"type": "rule", "item": "Pay", "user": "b", "deny": EDIT}),
+        link,
+        grant("t"),
+        grant("plan.txt"),
+    ];
+    site.import_cleanly("old", &records, &[]);
+    site.connect(&slapd);
+    let synced = site.admin.list("/admin/directory/users", "users");
+    let entry = |name: &str| {
+        let own = synced.iter().find(|it| it["email"] == format!("{name}@example.org"));
+        own.expect("a synced user")["directory_id"].clone()
+    };
+    records[0]["directory_id"] = entry("bob");
+    records
+        .insert(1, user("z", &json!({"email": "old@example.org", "directory_id": entry("zoe")})));
+    assert_eq!(site.import("old", &records, &[]).code, Some(5));
+    site.assert_reported(&["conflict,,b,", "merge-accounts b@imported.invalid --into bob@"]);
+    site.assert_reported(&["changed,,z,", "existing account zoe@example.org"]);
+
+    let merge =
+        |from, into| site.client.try_run(&["merge-accounts", from, "--into", into, "--yes"]);
+    assert!(merge("bob@example.org", "b@imported.invalid").errors.contains("the other way"));
+    let merged = merge("b@imported.invalid", "bob@example.org");
+    assert_eq!(merged.code, Some(0), "{merged:?}");
+    assert_eq!([site.held("Team", ["bob"]), site.held("Pay", ["bob"])], [[4], [0]]);
+    let bob = Client::new(&site.server, "bob@example.org");
+    let plan = site.admin.items("Other")["plan.txt"].replace("file/", "");
+    for path in ["b:/mine.txt", &format!("{plan}:")] {
+        assert_eq!(bob.run(&["cat", path]).output, "text");
+    }
+    let url = format!("{}/api/v1/external/FirstOldToken01/content", site.server.url);
+    assert_eq!(crate::identity::send("GET", &url, &[], "").0, 200);
+    let groups = site.admin.list("/admin/groups", "groups");
+    let local = text(&groups.iter().find(|it| it["name"] == "Local").expect("a group")["id"]);
+    let members = site.admin.get(&format!("/admin/groups/{local}/members"));
+    assert!(members.to_string().contains("bob@example.org"), "{members}");
+
+    // A later pass follows the merge, also when the source ends a grant.
+    records.retain(|record| *record != grant("t"));
+    site.import_cleanly("old", &records, &[]);
+    assert_eq!(site.held("Team", ["bob"]), [0]);
 }

@@ -40,7 +40,7 @@ fn a_restricted_file_in_a_new_folder_hides_nothing_that_was_there() {
 }
 
 #[test]
-fn a_denial_for_an_unknown_group_closes_its_item_and_a_guest_gets_no_account() {
+fn a_denial_for_an_unknown_group_closes_its_item_and_a_guest_stays_a_guest() {
     let access = |item| json!({"type": "access", "item": item, "users": {"bob": ["read"]}});
     for (name, answers) in [("Plain", Vec::new()), ("Stated", vec![access("t"), access("pay")])] {
         let site = Site::start(Vec::new());
@@ -62,8 +62,8 @@ fn a_denial_for_an_unknown_group_closes_its_item_and_a_guest_gets_no_account() {
         let reads = |item: &str| site.admin.access(&items[item]).contains_key("bob");
         assert_eq!(["menu", "closed", "pay"].map(reads), [true, false, false], "{name}");
         let users = site.admin.list("/admin/users", "users");
-        assert!(users.iter().all(|it| it["name"] != "gus"));
-        for words in ["denied to all but the owner", "A guest gets no", "created without members"] {
+        assert!(users.iter().any(|it| it["name"] == "gus" && it["is_guest"] == true));
+        for words in ["denied to all but the owner", "the new one has no members"] {
             assert!(site.report().contains(words), "{words}: {}", site.report());
         }
     }

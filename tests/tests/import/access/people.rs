@@ -330,3 +330,19 @@ fn grants_are_ordinary_shares_and_keep_what_was_changed_in_scaidrive() {
     site.assert_reported(&["access_gained", "eve", "At the source: none. In ScaiDrive: read."]);
     site.assert_reported(&["access_lost", "dan", "In ScaiDrive: none."]);
 }
+
+#[test]
+fn a_successor_of_a_user_who_never_signed_in_gets_a_new_account() {
+    let site = Site::start(Vec::new());
+    let before = [("a", json!({"account_stamp": "1"})), ("b", json!({})), ("c", json!({}))];
+    site.import_cleanly("old", &before.map(|(id, more)| user(id, &more)), &[]);
+    let ids = ["a", "b", "c"].map(|id| site.id(id));
+    // The last one's address was mistyped.
+    let after = [
+        user("a", &json!({"account_stamp": "2", "email": "a2@example.org"})),
+        user("b", &json!({"name": "Other", "email": "b2@example.org"})),
+        user("c", &json!({"email": "c2@example.org"})),
+    ];
+    site.import_cleanly("old", &after, &[]);
+    assert_eq!(["a2", "b2", "c2"].map(|id| ids.contains(&site.id(id))), [false, false, true]);
+}

@@ -38,9 +38,17 @@ fn resharing_is_carried_only_while_no_one_gains_by_it() {
     let [ann, bob] =
         ["ann@example.org", "bob@example.org"].map(|user| Client::new(&site.server, user));
     bob.run(&["sharing", "add", "Team:/plan.txt", "dan@example.org"]);
-    check(&EDIT, Some("only edit: cara."));
+    check(&EDIT, None);
+    let shares =
+        |who: &Client| who.try_run(&["sharing", "add", "Team:/plan.txt", "dan@example.org"]);
+    assert_eq!(shares(&bob).code, Some(0));
+    assert_ne!(shares(&Client::new(&site.server, "cara@example.org")).code, Some(0));
 
-    // A grant that only ScaiDrive has counts too.
+    // The setting does not come on while a grant that only ScaiDrive has would gain by it.
+    let mut plain = records(&EDIT);
+    plain.retain(|record| record["user"] != "bob");
+    plain.last_mut().expect("the answer")["users"] = json!({"cara": EDIT});
+    site.import_cleanly("old", &plain, &[]);
     ann.run(&["sharing", "add", "Team:/plan.txt", "dan@example.org", "--role", "contributor"]);
     check(&RESHARE, Some("only edit: dan@example.org."));
     ann.run(&["sharing", "remove", "Team:/plan.txt", "dan@example.org"]);
@@ -48,4 +56,14 @@ fn resharing_is_carried_only_while_no_one_gains_by_it() {
 
     ann.run(&["sharing", "contributors", "Team:", "off"]);
     check(&RESHARE, Some("turned off in ScaiDrive"));
+}
+
+#[test]
+fn what_an_owner_shares_in_scaidrive_is_no_gain_of_the_import() {
+    let site = Site::start(Vec::new());
+    site.import_cleanly("old", &records(&["read"]), &[]);
+    let ann = Client::new(&site.server, "ann@example.org");
+    ann.run(&["sharing", "add", "Team:", "dan@example.org", "--role", "contributor"]);
+    site.import_cleanly("old", &records(&["read"]), &[]);
+    site.assert_reported(&["changed,Team,dan,", "shared in ScaiDrive"]);
 }

@@ -195,8 +195,8 @@ if ($scenario === 'encrypted') {
 for ($index = 0; $scenario === 'many' && $index < (int) $argument; $index++) {
     item(NUMBERED, "files/Many/$index", '', unstored: true);
 }
-if ($scenario === 'apps') {
-    require __DIR__ . '/apps.php';
+if ($scenario === 'apps' || $scenario === 'described') {
+    require __DIR__ . "/$scenario.php";
 }
 if ($scenario === 'hidden') {
     $tables['groups'] = array_slice($tables['groups'], 0, 1);

@@ -8,6 +8,7 @@
  * `company` is a small company, and `later` is the same after a day's work. `rules SEED` adds
  * random rules and shares, and `hidden SEED` also hides all groups but the first. `apps` adds other
  * apps' groups and guests, `many COUNT` adds files, and `recorded DIRECTORY` loads recordings.
+ * `described FILE` adds a team folder.
  */
 
 declare(strict_types=1);

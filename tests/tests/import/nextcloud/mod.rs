@@ -1,6 +1,7 @@
 //! The Nextcloud exporter, on real databases, with imports into a real node.
 
 mod installation;
+mod model;
 mod node;
 mod recorded;
 
@@ -194,9 +195,12 @@ fn groups_of_other_apps_keep_their_rules_and_an_unknown_group_closes_its_item() 
         assert!(is_reported(&records, path, words), "{path}: {words}");
     }
     assert!(of_type(&records, "group").all(|it| it["id"] != "circle:mail"));
-    assert!(
-        list(&node.get("/admin/users?limit=100")["users"]).iter().all(|it| it["name"] != "Gus")
-    );
+    // The guest has what his groups gave him, without the right to share.
+    let gus = node.user("Gus");
+    assert_eq!(node.get(&format!("/admin/users/{gus}"))["is_guest"], true);
+    let held = ["Saml", "Guests"].map(|it| node.access(&gus, &items[&format!("Finance/{it}")]));
+    assert_eq!(held, ["rwcd", ""]);
+    assert_eq!(node.sign_in("gus", "gus-test-password"), "Gus");
     assert_eq!(node.visit("oneTimePassword").0, 404);
 }
 

@@ -24,11 +24,12 @@ impl Node {
         Self { operator: Client::new(&server, OPERATOR), server, _data: data }
     }
 
-    /// Imports the last export, which must leave nothing that needs attention.
-    pub(super) fn import(&self, installation: &Installation) {
+    /// Imports the last export, which must leave nothing that needs attention. Returns the report.
+    pub(super) fn import(&self, installation: &Installation) -> String {
         let manifest = installation.path("manifest.jsonl").display().to_string();
         // The company has a home that the export cannot read.
-        self.operator.run(&["import", "run", &manifest, "--allow-deletions"]);
+        self.operator.run(&["import", "run", &manifest, "--allow-deletions", "--report=out"]);
+        std::fs::read_to_string(self.operator.path("out/report.csv")).expect("a report")
     }
 
     pub(super) fn get(&self, path: &str) -> Value {
@@ -56,8 +57,16 @@ impl Node {
 
     /// Returns the ids of the items of a user's shares, by `SHARE/path`. `~` is the personal share.
     pub(super) fn items(&self, name: &str) -> BTreeMap<String, String> {
+        self.items_in(list(&self.get_as(name, "/users/me/shares")["shares"]))
+    }
+
+    pub(super) fn items_of_share(&self, name: &str) -> BTreeMap<String, String> {
+        self.items_in(&[find(&self.get("/shares?limit=100")["shares"], name).clone()])
+    }
+
+    fn items_in(&self, shares: &[Value]) -> BTreeMap<String, String> {
         let mut items = BTreeMap::new();
-        for share in list(&self.get_as(name, "/users/me/shares")["shares"]) {
+        for share in shares {
             let top = if share["type"] == "personal" { "~".into() } else { text(&share["name"]) };
             let share = text(&share["id"]);
             items.insert(top.clone(), share.clone());

@@ -12,9 +12,9 @@ use node_base::{Permission, PermissionSet};
 
 use super::plan::{Access, Point};
 use super::source::Source;
-use super::write::{from_names, is_gone, resource_type};
+use super::write::{from_names, is_gone, own_grants, resource_type};
 use crate::Pass;
-use crate::findings::FindingKind::{AccessGained, AccessLost, Note};
+use crate::findings::FindingKind::{AccessGained, AccessLost, Changed, Note};
 use crate::findings::{Finding, FindingKind};
 use crate::people::{report_user, shares};
 
@@ -64,6 +64,7 @@ struct Comparison<'a> {
     /// The positions of the manifest's users, by their accounts.
     users: BTreeMap<&'a str, usize>,
     custodian: Option<String>,
+    own_grants: BTreeSet<(String, String)>,
     administrators: BTreeSet<String>,
     links: BTreeSet<String>,
     items: u64,
@@ -94,6 +95,7 @@ pub(crate) async fn compare(pass: &Pass) -> Result<(), Failure> {
         source: &source,
         users: users.filter_map(|(at, user)| Some((user.id.as_deref()?, at))).collect(),
         custodian: shares::custodian_id(pass)?,
+        own_grants: own_grants(pass)?,
         administrators: BTreeSet::new(),
         links: BTreeSet::new(),
         items: 0,
@@ -102,7 +104,7 @@ pub(crate) async fn compare(pass: &Pass) -> Result<(), Failure> {
         let reports = join_all(chunk.iter().map(|point| fetch(pass, point))).await;
         for (point, report) in chunk.iter().zip(reports) {
             match (report, &point.target) {
-                (Ok(Some(entries)), Some(target)) => comparison.check(point, target, entries),
+                (Ok(Some(found)), Some(target)) => comparison.check(point, target, found),
                 (Ok(_), _) => {
                     let detail = "The item is not in ScaiDrive, so its access was not compared.";
                     pass.report(AccessLost, pass.path(&point.item), detail);
@@ -115,19 +117,22 @@ pub(crate) async fn compare(pass: &Pass) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn fetch(pass: &Pass, point: &Point) -> Result<Option<Vec<ItemAccessEntry>>, Failure> {
+/// The id of an item's share, and who has access to the item.
+type Found = (String, Vec<ItemAccessEntry>);
+
+async fn fetch(pass: &Pass, point: &Point) -> Result<Option<Found>, Failure> {
     let Some(placed) = pass.journal.item(&point.item)? else { return Ok(None) };
     let mut entries = Vec::new();
     let visited = visit_report(pass, resource_type(&placed), &placed.id, |it| entries.push(it));
     match visited.await {
-        Ok(()) => Ok(Some(entries)),
+        Ok(()) => Ok(Some((placed.share_id, entries))),
         Err(error) if is_gone(&error) => Ok(None),
         Err(error) => Err(error.into()),
     }
 }
 
 impl Comparison<'_> {
-    fn check(&mut self, point: &Point, target: &Access, entries: Vec<ItemAccessEntry>) {
+    fn check(&mut self, point: &Point, target: &Access, (share, entries): Found) {
         self.items += 1;
         let (mut unseen, relevant) = (target.clone(), point.relevant());
         for entry in entries {
@@ -150,7 +155,12 @@ impl Comparison<'_> {
             if !is_owner && !((own | below) & !before).is_empty() {
                 let reasons = entry.access.reasons.iter().map(ToString::to_string);
                 let reasons = format!(" Through: {}.", reasons.collect::<Vec<_>>().join("; "));
-                self.report(AccessGained, point, name, [before, own | below], &reasons);
+                let given = self.given_here(&user.id, &share, &entry);
+                let (kind, cause) = match ((own | below) & !before & !given).is_empty() {
+                    true => (Changed, " It was shared in ScaiDrive."),
+                    false => (AccessGained, ""),
+                };
+                self.report(kind, point, name, [before, own | below], &(reasons + cause));
             }
             if !(before & !(own & below)).is_empty() {
                 self.report(AccessLost, point, name, [before, own & below], "");
@@ -160,6 +170,24 @@ impl Comparison<'_> {
             let name = &self.source.users[user].source_id;
             self.report(AccessLost, point, name, [before & relevant, PermissionSet::NONE], "");
         }
+    }
+
+    /// Returns what a user has through grants that people have made in ScaiDrive.
+    fn given_here(&self, user: &str, share: &str, entry: &ItemAccessEntry) -> PermissionSet {
+        let mut given = PermissionSet::NONE;
+        for reason in &entry.access.reasons {
+            let principal = reason.group_id.as_deref().unwrap_or(user).to_owned();
+            let place = match reason.reason {
+                AccessReasonType::Entry => reason.place.clone().and_then(|it| it.resource_id),
+                AccessReasonType::Member => Some(share.to_owned()),
+                _ => None,
+            };
+            if place.is_some_and(|it| !self.own_grants.contains(&(it, principal))) {
+                given = given | from_names(&reason.permissions);
+            }
+        }
+        // The share's setting can let a writer share.
+        if given.contains(Permission::Write) { given | Permission::Share.into() } else { given }
     }
 
     fn report(

@@ -7,6 +7,7 @@
 //! 3. Groups change as far as that gives access, and each ACL gets its new form.
 
 mod acl;
+mod bonds;
 pub(crate) mod compare;
 mod enclosed_links;
 mod guards;
@@ -22,8 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_sync_engine::{Exit, Failure};
 use node_base::limits::ACL_ENTRIES_MAX;
 
-use crate::findings::Finding;
-use crate::findings::FindingKind::{AccessLost, Changed, Failed, LeftBehind};
+use crate::findings::FindingKind::{AccessLost, Failed, LeftBehind};
 use crate::people::{groups, shares};
 use crate::{Pass, tree};
 use acl::{Acl, Slot, Terms};
@@ -34,6 +34,7 @@ use write::{Sweep, TABLE, Written};
 
 pub(crate) use compare::compare;
 pub(crate) use places::exposed;
+pub(crate) use write::replace_account;
 
 /// The items that have or need entries.
 struct Items<'a> {
@@ -217,7 +218,7 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     }
     let mut items = Items::load(pass)?;
     describe(pass, &items.source)?;
-    report_personal_entries(pass, &items.source);
+    Box::pin(bonds::import(pass, &items.source)).await?;
     if pass.options.dry_run {
         return Box::pin(resharing::import(pass, &items.source, &BTreeSet::new())).await;
     }
@@ -246,33 +247,6 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     let failed = items.sweep(&wanted, true).run(&ready).await?;
     closed.extend(failed.iter().map(|item| items.share_of(item)));
     Box::pin(resharing::import(pass, &items.source, &closed)).await
-}
-
-/// Reports the entries that give one user what, at the source, also takes a synced group. An ACL
-/// entry cannot name both.
-fn report_personal_entries(pass: &Pass, source: &Source) {
-    for (at, point) in source.points.iter().enumerate() {
-        for (&(principal, slot), terms) in &point.entries {
-            let (Principal::User(user), Slot::Allow) = (principal, slot) else { continue };
-            let grants = plan::chain(&source.points, at).flat_map(|point| &point.grants);
-            let own = plan::union(grants.filter(|it| it.0 == principal).map(|it| it.1.permissions));
-            let extra = terms.permissions & point.relevant() & !own;
-            let groups = plan::synced_groups(&source.points, at, &source.members, user);
-            if extra.is_empty() || groups.is_empty() {
-                continue;
-            }
-            let names: Vec<&str> = groups.iter().map(|it| &*source.groups[*it].source_id).collect();
-            let detail = format!(
-                "The source's rules give this user more here than the others in {}: {}. That \
-                 needs an entry of their own, which stays if they leave the group in the \
-                 directory. Then run `scaidrive sharing remove SHARE USER --all`.",
-                names.join(", "),
-                compare::words(extra)
-            );
-            let (path, user) = (pass.path(&point.item), Some(source.users[user].source_id.clone()));
-            pass.findings.add(Finding { kind: Changed, path, user, detail });
-        }
-    }
 }
 
 /// Reports what the plan cannot carry and, in a dry run, counts what it would write.

@@ -65,6 +65,8 @@ pub(super) struct Point {
     pub(super) closed: PermissionSet,
     /// The source's own answer, here or at the nearest point above.
     pub(super) target: Option<Arc<Access>>,
+    /// Its share lets contributors share, so a writer without that right needs a deny entry.
+    pub(super) withholds_sharing: bool,
     /// The result of planning.
     pub(super) entries: Entries<Principal>,
     /// What these entries and those above them give.
@@ -173,7 +175,12 @@ impl<'a> Planner<'a> {
             for rule in &point.rules {
                 self.add_rule(*rule, target);
             }
+            self.withhold_sharing(|_| true);
             self.correct(target);
+            self.withhold_sharing(|principal| match principal {
+                Principal::User(user) => !of_user(target, user).contains(Permission::Share),
+                Principal::Group(_) => false,
+            });
             Arc::clone(target)
         } else {
             for rule in &point.rules {
@@ -204,6 +211,19 @@ impl<'a> Planner<'a> {
     fn add(&mut self, principal: Principal, slot: Slot, terms: Terms) {
         let permissions = terms.permissions & self.point().relevant();
         acl::add(&mut self.entries, (principal, slot), Terms { permissions, ..terms });
+    }
+
+    /// Denies sharing to those of the `chosen` whom an entry lets write and not share.
+    fn withhold_sharing(&mut self, chosen: impl Fn(Principal) -> bool) {
+        if !self.point().withholds_sharing {
+            return;
+        }
+        for ((principal, slot), Terms { permissions, .. }) in self.entries.clone() {
+            let writes = slot == Slot::Allow && permissions.contains(Permission::Write);
+            if writes && !permissions.contains(Permission::Share) && chosen(principal) {
+                self.add(principal, Slot::LateDeny, Terms::lasting(Permission::Share.into()));
+            }
+        }
     }
 
     /// Gives a synced group's deny entries to those who are its members only at the source.

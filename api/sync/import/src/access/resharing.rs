@@ -1,12 +1,13 @@
 //! The right to share with people. In ScaiDrive, SHARE gives it only in a share whose contributors
-//! can share, and that setting also gives SHARE to everyone who can write. The import turns it on
-//! where no one gains by that, and otherwise reports the loss.
+//! can share, and that setting also gives SHARE to everyone who can write. The import turns it on,
+//! with deny entries for the writers who must not share. Where it cannot, it reports the loss.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_client::CallError;
 use api_sync_engine::Failure;
 use api_types::v1::ResourceType;
+use api_types::v1::access::AccessUser;
 use api_types::v1::sharing::SharingSettings;
 use node_base::{Permission, PermissionSet};
 use serde::{Deserialize, Serialize};
@@ -60,8 +61,10 @@ fn rights_by_share(pass: &Pass, source: &Source) -> BTreeMap<usize, Rights> {
         let rights = shares.entry(point.share).or_default();
         for (user, held) in point.access.iter().filter(|it| point.owner != Some(*it.0)) {
             let name = &source.users[*user].source_id;
-            if would_gain(*held) {
-                rights.writers.insert(name.clone());
+            if source.guests.contains_key(user) {
+                continue;
+            } else if would_gain(*held) {
+                rights.writers.extend((!point.withholds_sharing).then(|| name.clone()));
             } else if held.contains(Permission::Read)
                 && held.contains(Permission::Share)
                 && !held.contains(Permission::ManagePermissions)
@@ -71,7 +74,10 @@ fn rights_by_share(pass: &Pass, source: &Source) -> BTreeMap<usize, Rights> {
         }
         // Such a grant may outlast another with SHARE, and its group may get other members.
         for (principal, terms) in &point.grants {
-            if terms.is_live(now) && would_gain(terms.permissions) {
+            let is_guest =
+                matches!(principal, Principal::User(it) if source.guests.contains_key(it));
+            let is_bound = is_guest || point.withholds_sharing;
+            if terms.is_live(now) && would_gain(terms.permissions) && !is_bound {
                 let named = match *principal {
                     Principal::User(user) => &source.users[user],
                     Principal::Group(group) => &source.groups[group],
@@ -81,6 +87,17 @@ fn rights_by_share(pass: &Pass, source: &Source) -> BTreeMap<usize, Rights> {
         }
     }
     shares
+}
+
+/// Returns the shares in which some users can share and others can only write. Exact deny entries
+/// need the source's own answer about each user.
+pub(super) fn mixed_shares(pass: &Pass, source: &Source) -> BTreeSet<usize> {
+    let mut shares = rights_by_share(pass, source);
+    shares.retain(|_, rights| !rights.resharers.is_empty() && !rights.writers.is_empty());
+    for point in source.points.iter().filter(|point| point.target.is_none()) {
+        shares.remove(&point.share);
+    }
+    shares.into_keys().collect()
 }
 
 /// Returns `None` for a share that was deleted in ScaiDrive.
@@ -93,7 +110,7 @@ async fn is_on(pass: &Pass, share: &str) -> Result<Option<bool>, CallError> {
 
 async fn set(pass: &Pass, share: &str, contributors_can_share: bool) -> Result<(), Failure> {
     pass.journal.put(TABLE, share, &Setting::Changing)?;
-    pass.journal.commit()?;
+    pass.commit().await?;
     let settings = SharingSettings { contributors_can_share, own_file_links: None };
     pass.engine.client.set_sharing_settings(share, &settings).await?;
     match contributors_can_share {
@@ -132,7 +149,7 @@ pub(super) async fn import(
             continue;
         }
         let item = &source.points[at].item;
-        match carry(pass, item, &mut rights).await {
+        match carry(pass, source, at, &mut rights).await {
             Ok(true) => {}
             Ok(false) => pass.report(AccessLost, pass.path(item), describe_loss(&rights)),
             Err(failure) => pass.fail(pass.path(item), failure)?,
@@ -142,7 +159,13 @@ pub(super) async fn import(
 }
 
 /// Returns whether the resharers keep their right. Adds the writers that only the server knows.
-async fn carry(pass: &Pass, item: &str, rights: &mut Rights) -> Result<bool, Failure> {
+async fn carry(
+    pass: &Pass,
+    source: &Source,
+    at: usize,
+    rights: &mut Rights,
+) -> Result<bool, Failure> {
+    let item = &source.points[at].item;
     let Some(share) = pass.journal.item(item)?.filter(|_| !pass.options.dry_run) else {
         return Ok(rights.wants_setting());
     };
@@ -152,7 +175,8 @@ async fn carry(pass: &Pass, item: &str, rights: &mut Rights) -> Result<bool, Fai
         (Some(Setting::Kept), _) | (Some(Setting::On), false) | (None, true) => Setting::Kept,
         (None | Some(Setting::Changing), false) => {
             if rights.wants_setting() {
-                rights.writers = present_writers(pass, &share.id).await?;
+                rights.writers =
+                    present_writers(pass, &share.id, &denied(pass, source, at)?).await?;
             }
             if rights.wants_setting() {
                 set(pass, &share.id, true).await?;
@@ -164,8 +188,27 @@ async fn carry(pass: &Pass, item: &str, rights: &mut Rights) -> Result<bool, Fai
     Ok(is_on)
 }
 
+/// The ids of items and of accounts on the server.
+type Denied = BTreeSet<(String, String)>;
+
+/// Returns where the import's entries keep a writer from sharing.
+fn denied(pass: &Pass, source: &Source, share: usize) -> Result<Denied, Failure> {
+    let mut denied = Denied::new();
+    for point in source.points.iter().filter(|it| it.share == share && it.withholds_sharing) {
+        let Some(placed) = pass.journal.item(&point.item)? else { continue };
+        let writers = point.access.iter().filter(|(_, held)| would_gain(**held));
+        let accounts = writers.filter_map(|(user, _)| source.users[*user].id.clone());
+        denied.extend(accounts.map(|account| (placed.id.clone(), account)));
+    }
+    Ok(denied)
+}
+
 /// Returns the users who would gain SHARE on the server, where people may have given more access.
-async fn present_writers(pass: &Pass, share: &str) -> Result<BTreeSet<String>, CallError> {
+async fn present_writers(
+    pass: &Pass,
+    share: &str,
+    denied: &Denied,
+) -> Result<BTreeSet<String>, CallError> {
     let inner = pass.engine.client.inner_grants(ResourceType::Share, share, None).await?;
     let mut items = BTreeMap::from([(share.to_owned(), ResourceType::Share)]);
     for one in inner.grants {
@@ -181,7 +224,10 @@ async fn present_writers(pass: &Pass, share: &str) -> Result<BTreeSet<String>, C
     for (id, kind) in items {
         visit_report(pass, kind, &id, |entry| {
             if would_gain(from_names(&entry.access.permissions)) && !is_administrator(&entry) {
-                writers.extend(entry.user.map(|user| user.email));
+                let is_free = |it: &AccessUser| {
+                    !it.is_guest && !denied.contains(&(id.clone(), it.id.clone()))
+                };
+                writers.extend(entry.user.filter(is_free).map(|user| user.email));
             }
         })
         .await?;

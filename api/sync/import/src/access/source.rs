@@ -7,12 +7,12 @@ use std::sync::Arc;
 use api_sync_engine::Failure;
 use node_base::{Permission, PermissionSet};
 
-use super::acl::{Acl, Entries, Terms};
+use super::acl::{self, Acl, Entries, Terms};
 use super::plan::{self, Access, Members, Point, Principal, Rule};
 use crate::Pass;
 use crate::journal::Kind;
 use crate::manifest::{self, Record};
-use crate::people::{self, directory, groups};
+use crate::people::{self, directory, groups, guests};
 
 /// No tree is deeper, so a longer walk has met a cycle.
 const DEPTH_MAX: usize = 4_096;
@@ -28,6 +28,8 @@ pub(super) struct Named {
 pub(super) struct Source {
     pub(super) users: Vec<Named>,
     pub(super) groups: Vec<Named>,
+    /// The users whose accounts are those of guests, by their positions.
+    pub(super) guests: BTreeMap<usize, guests::State>,
     /// In the order of `groups`.
     pub(super) members: Vec<Members>,
     /// A point comes after the one above it.
@@ -102,7 +104,8 @@ impl Reader {
         match record {
             Record::User(user) => {
                 self.users.insert(user.id.clone(), self.source.users.len());
-                let id = people::user_id(pass, &user.id)?;
+                let (id, at) = (people::user_id(pass, &user.id)?, self.source.users.len());
+                self.source.guests.extend(guests::state(pass, &user.id)?.map(|it| (at, it)));
                 self.source.users.push(Named { source_id: user.id, id });
             }
             Record::Group(group) => {
@@ -194,8 +197,40 @@ impl Source {
             source.positions.insert(point.item.clone(), source.points.len());
             source.points.push(point);
         }
-        plan::plan(&mut source.points, &source.members, pass.engine.world.wall());
+        let now = pass.engine.world.wall();
+        plan::plan(&mut source.points, &source.members, now);
+        let mixed = super::resharing::mixed_shares(pass, &source);
+        if !mixed.is_empty() {
+            source
+                .points
+                .iter_mut()
+                .for_each(|it| it.withholds_sharing = mixed.contains(&it.share));
+            plan::plan(&mut source.points, &source.members, now);
+        }
+        source.name_guests();
         Ok(source)
+    }
+
+    /// Gives guests the entries of their groups, which they cannot join, and no more than a guest
+    /// can have.
+    fn name_guests(&mut self) {
+        let beyond = PermissionSet::from(Permission::Share) | Permission::ManagePermissions.into();
+        for point in self.points.iter_mut().filter(|_| !self.guests.is_empty()) {
+            for ((principal, slot), terms) in point.entries.clone() {
+                let Principal::Group(group) = principal else { continue };
+                let members = self.members[group].users.iter();
+                for guest in members.filter(|it| self.guests.contains_key(it)) {
+                    acl::add(&mut point.entries, (Principal::User(*guest), slot), terms);
+                }
+            }
+            point.entries.retain(|(principal, slot), terms| {
+                let Principal::User(user) = principal else { return true };
+                let Some(state) = self.guests.get(user) else { return true };
+                terms.permissions = terms.permissions & !beyond;
+                !terms.permissions.is_empty()
+                    && (*slot != acl::Slot::Allow || *state == guests::State::Active)
+            });
+        }
     }
 
     /// Returns the position of the first of these items that is a point.
@@ -205,13 +240,17 @@ impl Source {
 
     /// Returns the entries by the server's ids, without those of principals that it lacks.
     pub(super) fn resolve(&self, entries: &Entries<Principal>) -> Acl {
-        let resolve = |(&(principal, slot), terms): (&(Principal, _), &Terms)| {
+        let mut resolved = Acl::new();
+        for (&(principal, slot), terms) in entries {
             let named = match principal {
                 Principal::User(user) => &self.users[user],
                 Principal::Group(group) => &self.groups[group],
             };
-            Some(((named.id.clone()?, slot), *terms))
-        };
-        entries.iter().filter_map(resolve).collect()
+            // After a merge, two users have one account.
+            if let Some(id) = &named.id {
+                acl::add(&mut resolved, (id.clone(), slot), *terms);
+            }
+        }
+        resolved
     }
 }

@@ -61,6 +61,40 @@ impl Written {
     }
 }
 
+/// Gives the entries that the import has written for one account to another, as a merge has done.
+pub(crate) fn replace_account(pass: &Pass, old: &str, new: &str) -> Result<(), Failure> {
+    let replace = |id: String| if id == old { new.to_owned() } else { id };
+    let replace_all = |stored: Stored| {
+        let mut entries = Acl::new();
+        for ((id, slot), terms) in stored {
+            acl::add(&mut entries, (replace(id), slot), terms);
+        }
+        Stored::from_iter(entries)
+    };
+    for row in pass.journal.scan::<Written>(TABLE, "") {
+        let (item, Written { id, base, pending, kept }) = row?;
+        let pending = pending.map(|(base, server)| (replace_all(base), replace_all(server)));
+        let (base, kept) = (replace_all(base), kept.into_iter().map(replace).collect());
+        pass.journal.put(TABLE, &item, &Written { id, base, pending, kept })?;
+    }
+    Ok(())
+}
+
+/// Returns the ids of the items and principals for which the import answers: it has given them
+/// access there, or has been kept from changing it.
+pub(super) fn own_grants(pass: &Pass) -> Result<BTreeSet<(String, String)>, Failure> {
+    let mut grants = BTreeSet::new();
+    for row in pass.journal.scan::<Written>(TABLE, "") {
+        let (_, row) = row?;
+        grants.extend(row.allowed().chain(&row.kept).map(|it| (row.id.clone(), it.clone())));
+    }
+    Ok(grants)
+}
+
+pub(super) fn to_names(permissions: PermissionSet) -> Vec<PermissionName> {
+    NAMES.iter().filter(|(own, _)| permissions.contains(*own)).map(|it| it.1).collect()
+}
+
 pub(super) fn from_names(names: &[PermissionName]) -> PermissionSet {
     NAMES.iter().filter(|(_, name)| names.contains(name)).map(|(own, _)| *own).collect()
 }
@@ -150,9 +184,8 @@ fn request(placed: &Placed, present: &Present, wanted: &Acl, makes_admins: bool)
         if permissions.is_empty() {
             continue;
         }
-        let names = NAMES.iter().filter(|(own, _)| permissions.contains(*own)).map(|it| it.1);
         let effect = if *slot == Slot::Allow { AceType::Allow } else { AceType::Deny };
-        let mut entry = ImportEntry::new(kind, principal.clone(), effect, names.collect());
+        let mut entry = ImportEntry::new(kind, principal.clone(), effect, to_names(permissions));
         entry.layer = u32::from(*slot == Slot::LateDeny);
         entry.expires_at = end.map(Time);
         if *slot == Slot::Hold {
@@ -199,7 +232,7 @@ impl Sweep<'_> {
                 }
             }
             if !work.is_empty() {
-                pass.journal.commit()?;
+                pass.commit().await?;
             }
             let sent =
                 join_all(work.iter().map(|(item, prepared)| self.send(item, prepared))).await;

@@ -138,6 +138,10 @@ fn start(
     for name in ["LOG_FILE", "SYSLOG", "PROGRESS", "VERBOSE", "QUIET"] {
         command.env_remove(format!("RCLONE_{name}"));
     }
+    // An object with `Content-Encoding: gzip` is to arrive as a browser would save it.
+    for name in ["RCLONE_S3_DECOMPRESS", "RCLONE_GCS_DECOMPRESS"] {
+        command.env(name, "true");
+    }
     command.envs(settings.iter().copied());
     command.env_remove("SCAIDRIVE_TOKEN").stdin(Stdio::null()).stdout(output).stderr(log);
     command.spawn().map_err(|error| not_started(&error))

@@ -127,5 +127,9 @@ fn file_entry(stat: &Stat) -> Entry {
         stamp: format!("{:x}.{:x}", stat.modified, stat.inode.born),
         is_executable: stat.executable,
     };
-    Entry { identity: identity(stat), kind }
+    // A file that reuses an inode number does not have its predecessor's size and time too.
+    let Stat { inode, size, modified, .. } = stat;
+    let unborn =
+        || (inode.number != 0).then(|| format!("{:x}.{size:x}.{modified:x}", inode.number));
+    Entry { identity: identity(stat).or_else(unborn), kind }
 }

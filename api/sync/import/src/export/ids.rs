@@ -5,7 +5,8 @@
 //!   one, or the old one away. Only a file in a new place is recognised by its identity.
 //! - A folder is recognised by its identity first, so that a renamed folder keeps its id although a
 //!   new one has its name.
-//! - A new id is a hash of the place, so that a lost database changes the ids of moved items only.
+//! - A new id is a hash of the place, so that another database differs in the ids of moved items
+//!   only.
 
 use std::collections::BTreeMap;
 
@@ -34,6 +35,14 @@ pub(super) struct Ids<'a> {
     /// The keys of the folders that were mount points and are none now, by id.
     pub(super) unmounted: BTreeMap<String, String>,
     now_ms: i64,
+}
+
+/// Returns a text that names this database. Another computer's assigns other ids.
+pub(super) fn space(store: &Store, options: &ExportOptions) -> Result<String, Failure> {
+    let mut table = store.kept::<String>("space")?;
+    let new = || short_hash(&format!("{} {}", options.now.0, options.output.display()));
+    let space = table.get("")?.unwrap_or_else(new);
+    table.put("", &space).map(|()| space)
 }
 
 pub(super) fn assign<'a>(

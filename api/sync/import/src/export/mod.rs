@@ -7,7 +7,7 @@ mod directory;
 mod ids;
 mod listing;
 pub mod map;
-mod omissions;
+pub(crate) mod omissions;
 mod remote;
 mod store;
 #[cfg(test)]
@@ -108,7 +108,8 @@ fn export(
 ) -> Result<ExportSummary, Failure> {
     let source = options.source_id.clone().unwrap_or(id);
     let store = Store::open(host, &source)?;
-    let header = Header { version: VERSION, source, name, created_at: options.now, content };
+    let (created_at, id_space) = (options.now, Some(ids::space(&store, options)?));
+    let header = Header { version: VERSION, source, name, created_at, content, id_space };
     let (output, part) = (&options.output, beside(&options.output, ".part"));
     let failed = |error: std::io::Error| Failure::file("writing", output, &error);
     let file = disk::create(&part).map_err(failed)?;

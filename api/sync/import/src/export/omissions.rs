@@ -19,6 +19,7 @@ const SNAPSHOTS: [&str; 6] =
 const SYSTEM_FOLDERS: [&str; 5] =
     ["system volume information", "dfsrprivate", "@eadir", ".temporaryitems", "lost+found"];
 const VIEW_SETTINGS: [&str; 3] = ["thumbs.db", "desktop.ini", ".ds_store"];
+const ADVICE: &str = "; to import it, give it a row in the map";
 
 #[derive(Default)]
 pub(super) struct Omissions {
@@ -36,8 +37,9 @@ fn key_of(folder: &[String]) -> String {
     folded_key(folder.iter().map(String::as_str))
 }
 
-/// `name` is the last part of a key, so that of a folder ends in a slash.
-fn system_reason(name: &str) -> Option<&'static str> {
+/// Returns why an item stays behind. `name` is the last part of a key, so that of a folder ends in
+/// a slash.
+pub(crate) fn system_reason(name: &str) -> Option<&'static str> {
     let name = name.to_ascii_lowercase();
     let Some(name) = name.strip_suffix('/') else {
         let is_lock = name.starts_with("~$") || name.starts_with(".~lock.") && name.ends_with('#');
@@ -48,13 +50,18 @@ fn system_reason(name: &str) -> Option<&'static str> {
         name.strip_prefix(start).is_some_and(|it| it.starts_with(|it: char| it.is_ascii_digit()))
     };
     if RECYCLE_BINS.contains(&name) || is_numbered(".trash-") {
-        Some("it is a recycle bin; to import it, give it a row in the map")
+        Some("it is a recycle bin")
     } else if SNAPSHOTS.contains(&name) || is_numbered("@gmt-") {
-        Some("it holds snapshots; to import it, give it a row in the map")
+        Some("it holds snapshots")
     } else {
-        let reason = "it belongs to the file server; to import it, give it a row in the map";
-        SYSTEM_FOLDERS.contains(&name).then_some(reason)
+        SYSTEM_FOLDERS.contains(&name).then_some("it belongs to the file server")
     }
+}
+
+/// Returns a connector's patterns for the items that [`system_reason`] knows.
+pub(crate) fn system_patterns() -> impl Iterator<Item = &'static str> {
+    let names = RECYCLE_BINS.into_iter().chain(SNAPSHOTS).chain(SYSTEM_FOLDERS);
+    names.chain(VIEW_SETTINGS).chain([".trash-[0-9]*", "@gmt-[0-9]*", "~$*", ".~lock.*#"])
 }
 
 impl Omissions {
@@ -80,7 +87,8 @@ impl Omissions {
                 *is_listed = true;
                 return Some((item, format!("row {row} of the map excludes it")));
             } else if let Some(reason) = reason.filter(|_| !self.mapped.contains(&folded)) {
-                return Some((item, reason.to_owned()));
+                let advice = if name.ends_with('/') { ADVICE } else { "" };
+                return Some((item, format!("{reason}{advice}")));
             }
         }
         None

@@ -47,7 +47,7 @@ pub(super) async fn import(pass: &Pass) -> Result<(), Failure> {
     if !pass.is_operator {
         return Ok(());
     }
-    pass.journal.commit()?;
+    pass.commit().await?;
     // A reply needs its thread, which can come later in the manifest.
     for is_reply in [false, true] {
         for comment in comments(pass)? {
@@ -88,7 +88,7 @@ async fn send(ledger: Ledger<'_>, comment: &Comment) -> Result<(), Failure> {
                 pass.report(FindingKind::Changed, pass.path(&comment.item), detail);
             }
             pass.journal.put(FILES, &comment.id, &file.id)?;
-            ledger.settle(&comment.id, row, result, "a comment")
+            ledger.settle(&comment.id, row, result, "a comment").await
         }
         Err(error) if is_gone(&error) => {
             let detail = "a comment was not imported, because its file was deleted here";

@@ -40,7 +40,7 @@ pub(super) async fn import(pass: &Pass) -> Result<(), Failure> {
         ledger.mark_listed(&key)?;
         ledger.announce(&key, &favorite.item)?;
     }
-    pass.journal.commit()?;
+    pass.commit().await?;
     for favorite in favorites(pass)? {
         add(ledger, &favorite?).await?;
     }

@@ -17,8 +17,10 @@ use crate::manifest::{Link, LinkKind, Record};
 use crate::pass::Pass;
 use crate::{people, tree};
 
+pub(super) const TABLE: &str = "extras.links";
+
 fn ledger(pass: &Pass) -> Ledger<'_> {
-    Ledger { pass, table: "extras.links", total: "links" }
+    Ledger { pass, table: TABLE, total: "links" }
 }
 
 /// Returns the links that have not expired, with their keys.
@@ -84,7 +86,7 @@ pub(super) async fn import(pass: &Pass) -> Result<(), Failure> {
     if !pass.is_operator {
         return Ok(());
     }
-    pass.journal.commit()?;
+    pass.commit().await?;
     for link in links(pass)? {
         let (key, link) = link?;
         if pass.scratch.get::<bool>(SENT, &key)?.is_some() {
@@ -127,7 +129,7 @@ async fn send(ledger: Ledger<'_>, key: &str, link: &Link) -> Result<Result<(), U
     let Some(row) = ledger.pending(key, &request)? else { return Ok(Ok(())) };
     request.replaces.clone_from(&row.stamp);
     match pass.engine.client.import_link(&request).await {
-        Ok(result) => ledger.settle(key, row, result, "a public link").map(Ok),
+        Ok(result) => ledger.settle(key, row, result, "a public link").await.map(Ok),
         Err(error) if error.is_transient() => Err(error.into()),
         Err(error) => Ok(Err(Unsent::Refused(error))),
     }
@@ -155,7 +157,7 @@ async fn close(ledger: Ledger<'_>, key: &str, link: &Link) -> Result<Earlier, Fa
     request.replaces.clone_from(&row.stamp);
     // The link must also open again if the source returns to the terms that were sent last.
     pass.journal.put(ledger.table, key, &Row { request: None, ..row })?;
-    pass.journal.commit()?;
+    pass.commit().await?;
     let status = pass.engine.client.import_link(&request).await?.status;
     Ok(if status == ImportStatus::Kept { Earlier::Kept } else { Earlier::Closed })
 }

@@ -95,11 +95,23 @@ impl Ledger<'_> {
     }
 
     /// Records the server's answer to the request of a pending row.
-    fn settle(self, key: &str, row: Row, result: ImportResult, noun: &str) -> Result<(), Failure> {
+    async fn settle(
+        self,
+        key: &str,
+        row: Row,
+        result: ImportResult,
+        noun: &str,
+    ) -> Result<(), Failure> {
         let stamp = if result.status == ImportStatus::Kept {
+            let result = match self.table {
+                links::TABLE => {
+                    "has the more closed of each setting. With two passwords, it is disabled"
+                }
+                _ => "stays as it is there",
+            };
             let detail = format!(
                 "{noun} changed at the source, but was also changed or removed in ScaiDrive, and \
-                 stays as it is there"
+                 {result}"
             );
             self.pass.report(FindingKind::Conflict, self.pass.path(&row.item), detail);
             row.stamp.clone()
@@ -109,7 +121,7 @@ impl Ledger<'_> {
         };
         self.pass.journal.put(self.table, key, &Row { stamp, ..row })?;
         // Without its stamp, a later pass would take the value for a user's change.
-        self.pass.journal.commit()
+        self.pass.commit().await
     }
 
     /// Returns the rows that this pass's manifest lacks.

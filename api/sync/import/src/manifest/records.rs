@@ -43,6 +43,9 @@ pub struct Header {
     pub name: String,
     pub created_at: Time,
     pub content: ContentSource,
+    /// Names the export that has assigned the ids of the items, if the source has none of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id_space: Option<String>,
 }
 
 /// Where the content of the files is.
@@ -86,6 +89,15 @@ pub struct User {
     /// An outsider, who must not get what is open to all users.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Not::not")]
     pub is_guest: bool,
+    /// The user who invited a guest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sponsor: Option<String>,
+    /// Like `stamp`, but the account has it from its creation on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account_stamp: Option<String>,
+    /// The UUID of the user's entry in the directory.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory_id: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub language: Option<String>,
 }

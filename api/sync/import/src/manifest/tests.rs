@@ -47,7 +47,8 @@ proptest! {
         let time = |millis| Time(Timestamp::from_millis(millis));
         let content = ContentSource::Rclone { remote: "box:".to_owned() };
         let (source, name) = ("old".to_owned(), "Old".to_owned());
-        let header = Header { version: VERSION, source, name, created_at: time(0), content };
+        let (created_at, id_space) = (time(0), None);
+        let header = Header { version: VERSION, source, name, created_at, content, id_space };
         let mut writer = Writer::new(Vec::new(), header.clone()).unwrap();
         let mut written = vec![Record::Manifest(header)];
         for (name, size, millis, flag) in files {

@@ -1,17 +1,33 @@
-//! Finds the groups that ScaiDrive's directory sync manages for the source's LDAP groups.
+//! Finds the users and groups that ScaiDrive's directory sync manages for those that the source
+//! reads from LDAP.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_sync_engine::Failure;
 use api_types::v1::admin::GroupMemberList;
-use api_types::v1::directory_sync::{DirectoryGroup, DirectoryGroupList};
+use api_types::v1::directory_sync::{DirectoryGroup, DirectoryGroupList, DirectoryUserList};
 
 use super::{folded, list};
 use crate::Pass;
-use crate::manifest::{Group, Record};
+use crate::manifest::{Group, Record, User};
 
 /// The scratch table of each synced group's accounts, by the group's id in the manifest.
 const MEMBERS: &str = "directory.members";
+
+/// Returns the ids of the synced accounts, by the ids of the manifest's users with the same entry.
+pub(super) async fn find_users(
+    pass: &Pass,
+    users: &[User],
+) -> Result<BTreeMap<String, String>, Failure> {
+    let entry = |user: &User| Some((folded(user.directory_id.as_ref()?), user.id.clone()));
+    let mut by_entry: BTreeMap<String, String> = users.iter().filter_map(entry).collect();
+    if by_entry.is_empty() {
+        return Ok(by_entry);
+    }
+    let split = |page: DirectoryUserList| (page.users, page.total);
+    let synced = list(pass, &["admin", "directory", "users"], split).await?.into_iter();
+    Ok(synced.filter_map(|it| Some((by_entry.remove(&folded(&it.directory_id))?, it.id))).collect())
+}
 
 /// Returns the synced groups by the ids of the manifest's groups that they stand for.
 pub(super) async fn find_groups(pass: &Pass) -> Result<BTreeMap<String, DirectoryGroup>, Failure> {

@@ -7,11 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_client::{Call, CallError};
 use api_sync_engine::Failure;
 use api_types::Patch;
-use api_types::v1::admin::{AddGroupMember, CreateGroup, Group as Present, GroupList, PatchGroup};
+use api_types::v1::admin::{
+    AddGroupMember, CreateGroup, Group as Present, GroupList, GroupMemberList, PatchGroup,
+};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use super::{CONCURRENCY, directory, folded, free_name, label, list, origin, user_id};
+use super::{CONCURRENCY, directory, folded, free_name, guests, label, list, origin, user_id};
 use crate::Pass;
 use crate::findings::FindingKind::{AccessLost, Changed, LeftBehind, Renamed};
 use crate::manifest::{Group, Record};
@@ -21,9 +23,9 @@ const NOT_SYNCED: &str = "The source reads this group from LDAP, but ScaiDrive s
     group. Its copy does not follow the directory, so a member who leaves there keeps the access. \
     Let directory sync read the group, with link_existing_groups if the copy has its name, and \
     run another pass.";
-const EMPTY: &str = "ScaiDrive has no group of this name, so it is created without members. Add \
-    them in the admin console. In a map, name a user by their e-mail address, and a group without \
-    its domain.";
+const EMPTY: &str = "ScaiDrive had no group of this name, and the new one has no members. Add them \
+    in the admin console, or let directory sync bring the group. In a map, name a user by their \
+    e-mail address, and a group without its domain.";
 
 /// What the last pass wrote for a group.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -36,6 +38,9 @@ struct Imported {
     /// The directory sync manages it, so the import leaves its name and members alone.
     #[serde(default)]
     is_synced: bool,
+    /// The directory sync may take it over.
+    #[serde(default)]
+    is_awaited: bool,
     /// The accounts that the import has added.
     members: BTreeSet<String>,
     /// The accounts that an interrupted pass may have added or removed.
@@ -109,13 +114,10 @@ async fn carry(
         row.source_name.clone_from(&wanted);
         if !pass.options.dry_run {
             pass.journal.put(TABLE, &group.id, &row)?;
-            pass.journal.commit()?;
+            pass.commit().await?;
             let new = CreateGroup { name: row.name.clone(), description: Some(origin(pass)) };
             let created: Present = client.ask(Call::post(&["admin", "groups"]).json(&new)?).await?;
             row.id = Some(created.id);
-        }
-        if group.use_existing && group.members.is_empty() {
-            pass.report(AccessLost, &subject, EMPTY);
         }
         ids.insert(folded(&row.name), row.id.clone().unwrap_or_default());
         pass.count("groups", 1);
@@ -132,6 +134,11 @@ async fn carry(
         ids.insert(folded(&row.name), own.id.clone());
         pass.count("groups", 1);
     }
+    let own = row.id.as_deref().and_then(|id| present.get(id));
+    let is_made_here = own.is_none_or(|it| it.description == Some(origin(pass)));
+    if group.use_existing && group.members.is_empty() && is_made_here {
+        await_members(pass, &mut row, &subject).await?;
+    }
     if group.is_from_directory && !group.use_existing {
         pass.report(Changed, &subject, NOT_SYNCED);
     }
@@ -141,6 +148,22 @@ async fn carry(
     }
     row.source_name = wanted;
     pass.journal.put(TABLE, &group.id, &row)
+}
+
+/// Reports a group that the import has created for a name, for as long as it is empty.
+async fn await_members(pass: &Pass, row: &mut Imported, subject: &str) -> Result<(), Failure> {
+    let client = &pass.engine.client;
+    if let Some(id) = &row.id {
+        let members = Call::get(&["admin", "groups", id, "members"]);
+        if client.ask::<GroupMemberList>(members).await?.total > 0 {
+            return Ok(());
+        } else if !row.is_awaited && !pass.options.dry_run {
+            client.tell(Call::put(&["admin", "import", "groups", id, "awaited"])).await?;
+            row.is_awaited = true;
+        }
+    }
+    pass.report(AccessLost, subject, EMPTY);
+    Ok(())
 }
 
 /// The accounts that join and leave a group in this pass.
@@ -157,8 +180,13 @@ pub(crate) fn member_changes(pass: &Pass) -> Result<Vec<MemberChange>, Failure> 
     let mut members = BTreeMap::new();
     for record in pass.records()? {
         if let Record::Group(group) = record? {
-            let ids = group.members.iter().filter_map(|user| user_id(pass, user).transpose());
-            members.insert(group.id, ids.collect::<Result<BTreeSet<_>, _>>()?);
+            let mut ids = BTreeSet::new();
+            for user in &group.members {
+                if guests::state(pass, user)?.is_none() {
+                    ids.extend(user_id(pass, user)?);
+                }
+            }
+            members.insert(group.id, ids);
         }
     }
     let mut changes = Vec::new();
@@ -184,7 +212,7 @@ pub(crate) async fn apply(pass: &Pass, mut changes: Vec<MemberChange>) -> Result
         change.row.uncertain.extend(&change.joining | &change.leaving);
         pass.journal.put(TABLE, &change.group, &change.row)?;
     }
-    pass.journal.commit()?;
+    pass.commit().await?;
     for is_joining in [false, true] {
         for change in &mut changes {
             let users = if is_joining { &change.joining } else { &change.leaving };

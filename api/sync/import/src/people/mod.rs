@@ -4,6 +4,7 @@
 pub(crate) mod directory;
 mod forecast;
 pub(crate) mod groups;
+pub(crate) mod guests;
 pub(crate) mod shares;
 mod successors;
 mod users;
@@ -17,6 +18,7 @@ use serde::de::DeserializeOwned;
 
 use crate::Pass;
 use crate::findings::{Finding, FindingKind};
+use crate::journal::journal_id;
 
 pub(crate) use successors::Successors;
 pub(crate) use users::{user_id, welcome};
@@ -33,8 +35,14 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     shares::lift_quotas(pass).await
 }
 
-/// Names a share or group that an import from a source of this name has created.
+/// Names a share or group that an import from a source of this name has created, unless the journal
+/// of another source with that name accounts for it.
 pub(crate) async fn find_earlier_import(pass: &Pass) -> Result<Option<String>, Failure> {
+    let (journals, own) =
+        (pass.engine.client.import_journals().await?, journal_id(&pass.header.source));
+    if journals.iter().any(|it| it.name == pass.header.name && it.id != own) {
+        return Ok(None);
+    }
     let origin = Some(origin(pass));
     let shares = pass.engine.client.shares().await?;
     if let Some(share) = shares.iter().find(|share| share.description == origin) {
@@ -64,7 +72,7 @@ async fn list<Page: DeserializeOwned, Row>(
 }
 
 /// Returns the first of these texts that is not blank, as a name that the server accepts.
-fn label(texts: &[&str]) -> String {
+pub(crate) fn label(texts: &[&str]) -> String {
     let plain = |text: &&str| {
         let text = text.replace(char::is_control, " ");
         let fitting = text.trim().char_indices().take_while(|(at, _)| *at < LABEL_MAX);
@@ -74,7 +82,7 @@ fn label(texts: &[&str]) -> String {
 }
 
 /// Returns the form in which the server compares addresses and names.
-fn folded(text: &str) -> String {
+pub(crate) fn folded(text: &str) -> String {
     text.trim().to_lowercase()
 }
 
@@ -90,7 +98,7 @@ fn free_name(name: &str, is_free: impl Fn(&str) -> bool) -> String {
 }
 
 /// Returns the description of the groups and shares that this import creates.
-fn origin(pass: &Pass) -> String {
+pub(crate) fn origin(pass: &Pass) -> String {
     format!("Imported from {}", label(&[&pass.header.name, &pass.header.source]))
 }
 

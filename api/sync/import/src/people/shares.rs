@@ -86,11 +86,15 @@ struct Shares<'a> {
     claimed: BTreeSet<String>,
 }
 
+/// Finds or creates one team share, for a pass without a manifest. The journal then has its id.
+pub(crate) async fn import_one(pass: &Pass, id: &str, name: &str) -> Result<(), Failure> {
+    let (id, name) = (id.to_owned(), Some(name.to_owned()));
+    let share = Share { id, kind: ShareKind::Team, owner: None, name, quota_bytes: None };
+    Shares::list(pass, &BTreeSet::new()).await?.carry(&share).await
+}
+
 pub(super) async fn import(pass: &Pass, existing: &BTreeSet<String>) -> Result<(), Failure> {
-    let mut shares = Shares { pass, existing, by_owner: BTreeMap::new(), claimed: BTreeSet::new() };
-    for share in pass.engine.client.shares().await? {
-        shares.by_owner.entry(share.owner_id.clone()).or_default().push(share);
-    }
+    let mut shares = Shares::list(pass, existing).await?;
     for entry in pass.journal.scan::<Imported>(TABLE, "") {
         let (share, row) = entry?;
         if pass.is_complete && pass.listed(&share)?.is_none() {
@@ -109,7 +113,15 @@ pub(super) async fn import(pass: &Pass, existing: &BTreeSet<String>) -> Result<(
     Ok(())
 }
 
-impl Shares<'_> {
+impl<'a> Shares<'a> {
+    async fn list(pass: &'a Pass, existing: &'a BTreeSet<String>) -> Result<Self, Failure> {
+        let mut by_owner = BTreeMap::<String, Vec<Present>>::new();
+        for share in pass.engine.client.shares().await? {
+            by_owner.entry(share.owner_id.clone()).or_default().push(share);
+        }
+        Ok(Self { pass, existing, by_owner, claimed: BTreeSet::new() })
+    }
+
     /// Returns where the files of each share of the manifest would go.
     async fn destinations(&self) -> Result<BTreeMap<String, Destination>, Failure> {
         let (pass, mut destinations) = (self.pass, BTreeMap::new());
@@ -229,7 +241,7 @@ impl Shares<'_> {
             return Ok((Imported { quota: own.quota_bytes, ..intent }, own.id.clone()));
         }
         pass.journal.put(TABLE, &share.id, &row)?;
-        pass.journal.commit()?;
+        pass.commit().await?;
         let new = CreateShare {
             name: row.name.clone(),
             share_type: if share.owner.is_some() { ShareType::Project } else { ShareType::Central },
@@ -250,7 +262,7 @@ fn name_of(share: &Share) -> String {
 }
 
 /// Returns whether only its owner and administrators can reach what is put into a share.
-async fn is_private(pass: &Pass, share: &Present) -> Result<bool, Failure> {
+pub(crate) async fn is_private(pass: &Pass, share: &Present) -> Result<bool, Failure> {
     let mut is_private = !share.is_public;
     visit_report(pass, ResourceType::Share, &share.id, |entry| {
         let is_owner = entry.user.as_ref().is_some_and(|user| user.id == share.owner_id);
@@ -285,7 +297,7 @@ async fn lift_quota(pass: &Pass, share: &str) -> Result<(), Failure> {
     }
     row.is_lifted = true;
     pass.journal.put(TABLE, share, &row)?;
-    pass.journal.commit()?;
+    pass.commit().await?;
     let patch = PatchShare { quota_bytes: Patch::Clear, ..PatchShare::default() };
     Ok(pass.engine.client.tell(Call::patch(&["shares", id]).json(&patch)?).await?)
 }

@@ -8,21 +8,24 @@ use api_types::Patch;
 use api_types::v1::accounts::{SendWelcome, WelcomeDelivery};
 use api_types::v1::admin::{CreateUser, PatchUser, User as Account, UserList, UserStatus};
 use api_types::v1::import::{ImportPassword, ImportStatus};
+use api_types::v1::offboarding::AccountMerge;
 use futures_util::future::join_all;
 use node_base::limits::EMAIL_MAX;
 use serde::{Deserialize, Serialize};
 
-use super::{CONCURRENCY, folded, label, list, report_user};
-use crate::Pass;
-use crate::findings::FindingKind::{Changed, Conflict, Failed, LeftBehind, Note, Renamed};
+use super::{CONCURRENCY, directory, folded, guests, label, list, report_user};
+use crate::findings::FindingKind::{
+    AccessLost, Changed, Conflict, Failed, LeftBehind, Note, Renamed,
+};
 use crate::manifest::{Record, User};
+use crate::{Pass, access};
 
 const TABLE: &str = "users";
 /// RFC 2606 reserves the top-level domain, so no mail can arrive there.
 const PLACEHOLDER_DOMAIN: &str = "@imported.invalid";
 const PLACEHOLDER_NAME_MAX: usize = 56;
-const GUEST: &str = "A guest gets no account, and the report lists the access that they lose. \
-    Share those items with their address, which makes them a guest in ScaiDrive.";
+const GUEST_AS_USER: &str = "An earlier import gave this guest a full account, which is suspended. \
+    Off-board and delete it. The next pass then creates the guest.";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 enum Origin {
@@ -60,6 +63,11 @@ struct Imported {
     /// Another person has the user's id now.
     #[serde(default)]
     is_replaced: bool,
+    #[serde(default)]
+    account_stamp: Option<String>,
+    /// The import has created the account as a guest's.
+    #[serde(default)]
+    is_guest: bool,
 }
 
 fn hash_digest(user: &User) -> Option<String> {
@@ -76,8 +84,15 @@ pub(super) fn is_another_person(pass: &Pass, user: &User) -> Result<bool, Failur
     if row.stamp.is_some() {
         return Ok(row.stamp != user.stamp);
     }
-    let addresses = address(user).zip(row.source_email.as_deref());
-    Ok(row.has_left && addresses.is_none_or(|(new, old)| folded(new) != folded(old)))
+    if let Some((old, new)) = row.account_stamp.as_ref().zip(user.account_stamp.as_ref()) {
+        return Ok(old != new);
+    }
+    let (new, old) = (address(user).map(folded), row.source_email.as_deref().map(folded));
+    let has_other_name = label(&[&user.name, &user.id]) != row.name;
+    Ok(match new.zip(old) {
+        Some((new, old)) => new != old && (row.has_left || has_other_name),
+        None => row.has_left,
+    })
 }
 
 /// Moves a user's row to the key `leaver`, which no manifest has.
@@ -110,6 +125,7 @@ pub(crate) fn user_id(pass: &Pass, user: &str) -> Result<Option<String>, Failure
     Ok(row.filter(|row| !row.is_deleted).and_then(|row| row.id))
 }
 
+/// Returns the accounts that are not deleted, by id.
 async fn accounts(pass: &Pass) -> Result<BTreeMap<String, Account>, Failure> {
     let all = list(pass, &["admin", "users"], |page: UserList| (page.users, page.total)).await?;
     let live = all.into_iter().filter(|account| account.status != UserStatus::Deleted);
@@ -151,8 +167,10 @@ impl Addresses<'_> {
         (1..u32::MAX).map(numbered).find(|email| self.is_free(email)).unwrap_or_default()
     }
 
-    fn decide(&mut self, user: &User) -> Imported {
+    /// `synced` is the account that the directory sync has made from the user's entry.
+    fn decide(&mut self, user: &User, synced: Option<&Account>) -> Imported {
         let mut row = Imported {
+            is_guest: user.is_guest,
             source_email: address(user).map(str::to_owned),
             name: label(&[&user.name, &user.id]),
             ..Imported::default()
@@ -161,11 +179,16 @@ impl Addresses<'_> {
         let account = self.accounts.get(&key).copied();
         let is_shared = self.taken.contains(&key)
             || (account.is_some() && self.uses.get(&key).is_some_and(|uses| *uses > 1));
-        if let Some(email) = address(user).filter(|_| !is_shared) {
+        let synced = synced.and_then(|it| Some((it, it.email.as_ref()?)));
+        if let Some((account, email)) = synced.filter(|it| !self.taken.contains(&folded(it.1))) {
+            (row.id, row.origin) = (Some(account.id.clone()), Origin::Existing);
+            row.email.clone_from(email);
+        } else if let Some(email) = address(user).filter(|_| !is_shared) {
             email.clone_into(&mut row.email);
             if let Some(account) = account {
-                row.origin = if account.is_guest { Origin::Guest } else { Origin::Existing };
-                row.id = (!account.is_guest).then(|| account.id.clone());
+                let is_converted = account.is_guest && !user.is_guest;
+                row.origin = if is_converted { Origin::Guest } else { Origin::Existing };
+                row.id = (!is_converted).then(|| account.id.clone());
             }
         } else {
             row.email = self.placeholder(user);
@@ -173,6 +196,11 @@ impl Addresses<'_> {
         self.taken.insert(folded(&row.email));
         row
     }
+}
+
+/// Release 1.0 did not know guests.
+fn is_guest_with_full_account(user: &User, row: &Imported) -> bool {
+    user.is_guest && !row.is_guest && row.origin != Origin::Existing
 }
 
 /// Reports how a user's account differs from the one at the source.
@@ -206,6 +234,9 @@ fn describe(pass: &Pass, user: &User, row: &Imported, account: Option<&Account>)
             format!("The existing account {email} is used. It keeps its password and role."),
         ),
     }
+    if is_guest_with_full_account(user, row) {
+        report(AccessLost, GUEST_AS_USER.to_owned());
+    }
     if user.is_admin && account.is_none_or(|account| !account.is_admin) {
         let detail = "The role of administrator is not carried over, because a ScaiDrive \
                       administrator can open every file. Give it in the admin console.";
@@ -217,32 +248,39 @@ fn describe(pass: &Pass, user: &User, row: &Imported, account: Option<&Account>)
 pub(super) async fn import(pass: &Pass) -> Result<BTreeSet<String>, Failure> {
     let mut users = Vec::new();
     for record in pass.records()? {
-        match record? {
-            Record::User(user) if user.is_guest => report_user(pass, LeftBehind, &user.id, GUEST),
-            Record::User(user) => users.push(user),
-            _ => {}
+        if let Record::User(user) = record? {
+            users.push(user);
         }
     }
-    let accounts = accounts(pass).await?;
+    // A guest's sponsor needs an account first.
+    users.sort_by_key(|user| user.is_guest);
+    let (accounts, synced) = (accounts(pass).await?, directory::find_users(pass, &users).await?);
     let (mut addresses, mut rows) = known(pass, &users, &accounts)?;
+    follow_merges(pass, &accounts, &mut rows).await?;
     release_logins(pass, &mut rows).await?;
     let (mut existing, mut without_password) = (BTreeSet::new(), 0_u64);
-    for chunk in users.chunks(CONCURRENCY) {
+    let kinds = users.chunk_by(|one, other| one.is_guest == other.is_guest);
+    for chunk in kinds.flat_map(|users| users.chunks(CONCURRENCY)) {
         let mut work = Vec::new();
         for user in chunk {
-            let mut row = rows.remove(&user.id).unwrap_or_else(|| addresses.decide(user));
+            let synced = synced.get(&user.id).and_then(|id| accounts.get(id));
+            let row = rows.remove(&user.id);
+            let row = row.filter(|row| !(row.is_deleted && is_guest_with_full_account(user, row)));
+            let mut row = row.unwrap_or_else(|| addresses.decide(user, synced));
             let account = row.id.as_ref().and_then(|id| accounts.get(id));
             describe(pass, user, &row, account);
+            note_accounts(pass, user, &row, (account, synced))?;
             (row.stamp, row.has_left) = (user.stamp.clone(), false);
+            row.account_stamp = user.account_stamp.clone().or(row.account_stamp);
             existing.extend((row.origin == Origin::Existing).then(|| user.id.clone()));
-            let has_password = pass.is_operator && user.password_hash.is_some();
+            let has_password = user.is_guest || (pass.is_operator && user.password_hash.is_some());
             let has_signed_in = account.is_some_and(|it| it.last_login_at.is_some());
             let is_active = row.origin == Origin::Created && !user.is_disabled && !row.is_welcomed;
             without_password += u64::from(is_active && !has_password && !has_signed_in);
             pass.journal.put(TABLE, &user.id, &row)?;
             work.push(carry(pass, user, row, account));
         }
-        pass.journal.commit()?;
+        pass.commit().await?;
         for (user, result) in chunk.iter().zip(join_all(work).await) {
             result.or_else(|failure| pass.fail(format!("User {}", user.id), failure))?;
         }
@@ -266,6 +304,52 @@ pub(super) async fn import(pass: &Pass) -> Result<BTreeSet<String>, Failure> {
     Ok(existing)
 }
 
+/// Notes whether a user's account is a guest's, and reports a second one from the directory.
+fn note_accounts(
+    pass: &Pass,
+    user: &User,
+    row: &Imported,
+    (account, synced): (Option<&Account>, Option<&Account>),
+) -> Result<(), Failure> {
+    if let Some((own, other)) = account.zip(synced).filter(|(own, other)| own.id != other.id) {
+        let [own, other] = [own, other].map(|it| it.email.as_deref().unwrap_or(&it.id));
+        let detail = format!(
+            "The directory has given this person a second account, which their own rules do not \
+             bind. Run: scaidrive merge-accounts {own} --into {other}"
+        );
+        report_user(pass, Conflict, &user.id, detail);
+    }
+    if !account.map_or(row.is_guest, |it| it.is_guest) {
+        return Ok(());
+    }
+    let is_suspended = account.is_some_and(|it| it.status == UserStatus::Suspended);
+    let is_disabled = user.is_disabled && row.origin != Origin::Existing;
+    guests::note(pass, &user.id, is_disabled || (is_suspended && !row.is_suspended_by_import))
+}
+
+/// Gives a user whose account was merged the one that remains.
+async fn follow_merges(
+    pass: &Pass,
+    accounts: &BTreeMap<String, Account>,
+    rows: &mut BTreeMap<String, Imported>,
+) -> Result<(), Failure> {
+    for (user, row) in rows {
+        let is_inactive = |id: &String| accounts.get(id).is_none_or(|it| !it.is_active);
+        let Some(old) = row.id.clone().filter(is_inactive) else { continue };
+        let call = Call::get(&["admin", "users", &old, "merge"]);
+        let new = match pass.engine.client.ask::<AccountMerge>(call).await {
+            Err(error) if error.status() == Some(404) => continue,
+            other => other?.successor_id,
+        };
+        pass.journal.replace_item_owner(&old, &new)?;
+        access::replace_account(pass, &old, &new)?;
+        (row.is_deleted, row.is_suspended_by_import) = (!accounts.contains_key(&new), false);
+        (row.id, row.origin) = (Some(new), Origin::Existing);
+        pass.journal.put(TABLE, user, row)?;
+    }
+    Ok(())
+}
+
 /// Returns the rows of the users who have an account, including one whose creation was interrupted.
 fn known<'a>(
     pass: &Pass,
@@ -282,7 +366,8 @@ fn known<'a>(
     let mut rows = BTreeMap::new();
     for entry in pass.journal.scan::<Imported>(TABLE, "") {
         let (user, mut row) = entry?;
-        let created = addresses.accounts.get(&folded(&row.email)).filter(|it| !it.is_guest);
+        let created =
+            addresses.accounts.get(&folded(&row.email)).filter(|it| it.is_guest == row.is_guest);
         row.id = row.id.or_else(|| created.map(|account| account.id.clone()));
         let Some(id) = &row.id else { continue };
         row.is_deleted = !accounts.contains_key(id);
@@ -311,13 +396,17 @@ async fn carry(
             pass.count("users", 1);
             return Ok(());
         }
-        None => create(pass, &user.id, &mut row).await?,
+        None => match create(pass, user, &mut row).await? {
+            Some(account) => account,
+            None => return Ok(()),
+        },
     };
     if pass.options.dry_run {
         return Ok(());
     }
     // The account is suspended before it gets a password.
-    let mut result = set_status(pass, &user.id, &mut row, &account, user.is_disabled).await;
+    let is_disabled = user.is_disabled || is_guest_with_full_account(user, &row);
+    let mut result = set_status(pass, &user.id, &mut row, &account, is_disabled).await;
     if result.is_ok() {
         let password = set_password(pass, user, &mut row, &account).await;
         let login = set_login(pass, user, &mut row, &account).await;
@@ -327,22 +416,33 @@ async fn carry(
     result
 }
 
-async fn create(pass: &Pass, user: &str, row: &mut Imported) -> Result<Account, Failure> {
-    let new = CreateUser {
-        email: row.email.clone(),
-        name: Some(row.name.clone()),
-        display_name: Some(row.name.clone()),
-        quota_bytes: None,
-        admin_role: None,
+/// Returns `None` for a guest whom the tenant does not accept.
+async fn create(pass: &Pass, user: &User, row: &mut Imported) -> Result<Option<Account>, Failure> {
+    let created = if row.is_guest {
+        Box::pin(guests::create(pass, user, (&row.email, &row.name))).await?
+    } else {
+        let new = CreateUser {
+            email: row.email.clone(),
+            name: Some(row.name.clone()),
+            display_name: Some(row.name.clone()),
+            quota_bytes: None,
+            admin_role: None,
+        };
+        pass.engine.client.ask(Call::post(&["admin", "users"]).json(&new)?).await
     };
-    let created = pass.engine.client.ask(Call::post(&["admin", "users"]).json(&new)?).await;
     if created.as_ref().is_err_and(|error| matches!(error.status(), Some(400..=499))) {
-        pass.journal.remove(TABLE, user)?;
+        pass.journal.remove(TABLE, &user.id)?;
     }
-    let account: Account = created?;
+    let account: Account = match created {
+        Err(error) if row.is_guest && error.status() == Some(422) => {
+            report_user(pass, LeftBehind, &user.id, format!("The guest gets no account: {error}"));
+            return Ok(None);
+        }
+        other => other?,
+    };
     row.id = Some(account.id.clone());
-    pass.count("users", 1);
-    Ok(account)
+    pass.count(if row.is_guest { "guests" } else { "users" }, 1);
+    Ok(Some(account))
 }
 
 async fn leave(pass: &Pass, user: &str, mut row: Imported, own: &Account) -> Result<(), Failure> {
@@ -380,7 +480,7 @@ async fn set_status(
     if is_disabled && !row.is_disabled && account.status != UserStatus::Suspended {
         row.is_suspended_by_import = true;
         pass.journal.put(TABLE, user, row)?;
-        pass.journal.commit()?;
+        pass.commit().await?;
         call("suspend").await?;
     } else if !is_disabled && row.is_suspended_by_import {
         if account.status == UserStatus::Suspended {
@@ -473,7 +573,7 @@ async fn set_profile(
     };
     let present = account.email.as_deref().unwrap_or_default();
     // An address can reset the password, so it would hand over a role or a guest's shares too.
-    let has_more_here = account.is_admin || row.origin == Origin::Guest;
+    let has_more_here = account.is_admin || account.is_guest || row.origin == Origin::Guest;
     if (present == row.email && !has_more_here) || present == email {
         let change = PatchUser { email: Patch::Set(email.to_owned()), ..PatchUser::default() };
         match patch(change).await {
@@ -504,7 +604,8 @@ pub(crate) async fn welcome(pass: &Pass) -> Result<(), Failure> {
     for entry in pass.journal.scan::<Imported>(TABLE, "") {
         let (user, row) = entry?;
         let Some(account) = row.id.as_ref().and_then(|id| accounts.get(id)) else { continue };
-        let needs_link = row.origin != Origin::Existing && row.hash_digest.is_none();
+        let needs_link =
+            row.origin != Origin::Existing && row.hash_digest.is_none() && !account.is_guest;
         if !needs_link || row.is_welcomed || !account.is_active || account.last_login_at.is_some() {
             continue;
         }
@@ -516,7 +617,7 @@ pub(crate) async fn welcome(pass: &Pass) -> Result<(), Failure> {
             continue;
         }
         pass.journal.put(TABLE, &user, &Imported { is_welcomed: true, ..row.clone() })?;
-        pass.journal.commit()?;
+        pass.commit().await?;
         let call = Call::post(&["admin", "users", &account.id, "welcome"]).json(&request)?;
         let Err(error) = pass.engine.client.tell(call.once()).await else {
             pass.count("welcomed", 1);

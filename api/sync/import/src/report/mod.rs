@@ -16,7 +16,7 @@ use crate::{Pass, disk};
 const PAGE: &str = include_str!("page.html");
 const PLACE: &str = "DATA";
 /// Makes spreadsheets read the file as UTF-8.
-const BYTE_ORDER_MARK: &str = "\u{feff}";
+pub(crate) const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 pub(crate) fn write(pass: &Pass) -> Result<(), Failure> {
     let Some(folder) = &pass.options.report else { return Ok(()) };
@@ -92,7 +92,7 @@ fn head(pass: &Pass) -> Head {
     let totals = if totals.is_empty() { "nothing".to_owned() } else { totals.join(", ") };
     let facts = [
         ("Server", pass.options.server.clone()),
-        ("Source exported at", pass.header.created_at.0.to_string()),
+        ("Source read at", pass.header.created_at.0.to_string()),
         ("Report written at", pass.engine.world.wall().to_string()),
         (verb, totals),
         ("Findings of any earlier passes", "in the folder \"earlier\" beside this page".to_owned()),
@@ -132,7 +132,7 @@ fn write_page(
 
 /// Puts an apostrophe before whatever a spreadsheet would read as a formula. Spreadsheets of some
 /// locales also start a cell after a semicolon, a tab or a line break.
-fn as_text(cell: &str) -> String {
+pub(crate) fn as_text(cell: &str) -> String {
     let (mut text, mut is_start) = (String::with_capacity(cell.len()), true);
     for character in cell.chars() {
         if is_start && "=+-@＝＋－＠\t\r".contains(character) {

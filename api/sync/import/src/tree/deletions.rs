@@ -85,11 +85,16 @@ impl Tree<'_> {
                 }
                 Deletion::Held => {
                     self.pass.scratch.put(HELD, &id, &true)?;
-                    format!(
-                        "it was not deleted, because it may have moved into a folder that the \
-                         export could not read ({}); make that readable, or add --allow-deletions",
-                        unreadable_folders(self.pass)?.unwrap_or_default()
-                    )
+                    match unreadable_folders(self.pass)? {
+                        Some(folders) => format!(
+                            "it was not deleted, because it may have moved into a folder that the \
+                             export could not read ({folders}); make that readable, or add \
+                             --allow-deletions"
+                        ),
+                        None => "it was not deleted, because only another computer's export has \
+                                 seen it; if it is gone at the source, add --allow-deletions"
+                            .to_owned(),
+                    }
                 }
             };
             if let Some(entry) = self.entry(&id)? {
@@ -147,7 +152,9 @@ impl Tree<'_> {
         if verdict != Deletion::Done {
             return Ok(verdict);
         }
-        if are_held(self.pass)? {
+        let place = (&*entry.spot.parent, &*entry.spot.source_name);
+        let is_unseen = crate::aliases::is_unseen(self.pass, place, entry.kind)?;
+        if are_held(self.pass)? || (is_unseen && !self.pass.options.allow_deletions) {
             return Ok(Deletion::Held);
         }
         if Box::pin(self.has_additions(entry)).await? {
@@ -160,7 +167,8 @@ impl Tree<'_> {
             }
             ItemType::File => {}
             kind @ ItemType::Folder => {
-                self.finish(self.client.start_delete(kind, &entry.id, false).await?).await?;
+                super::wait_for(self.pass, self.client.start_delete(kind, &entry.id, false).await?)
+                    .await?;
             }
         }
         self.pass.count("deleted", 1);

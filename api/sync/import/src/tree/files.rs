@@ -138,7 +138,7 @@ impl Tree<'_> {
                 open.add(job);
             }
         }
-        self.pass.journal.commit()?;
+        self.pass.commit().await?;
         Ok(window)
     }
 

@@ -88,7 +88,7 @@ impl Tree<'_> {
         if folders.is_empty() {
             return Ok(());
         }
-        self.pass.journal.commit()?;
+        self.pass.commit().await?;
         let results = match apply(self.client, &share_id, Strategy::ServerWins, changes).await {
             Ok(applied) => applied.results,
             Err(error) => {

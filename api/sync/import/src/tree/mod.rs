@@ -10,7 +10,7 @@ mod deletions;
 mod files;
 mod folders;
 mod moves;
-mod names;
+pub(crate) mod names;
 mod plan;
 mod recover;
 mod review;
@@ -75,7 +75,7 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     Box::pin(tree.review_strays()).await?;
     Box::pin(tree.find_exposed()).await?;
     Box::pin(tree.create_folders()).await?;
-    pass.journal.commit()?;
+    pass.commit().await?;
     Box::pin(access::protect(pass)).await?;
     Box::pin(tree.move_items()).await?;
     Box::pin(tree.delete_items()).await?;
@@ -83,7 +83,7 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
         Box::pin(tree.send_files()).await?;
     }
     // Recovery recognizes an upload by its author, so no author changes before this commit.
-    pass.journal.commit()?;
+    pass.commit().await?;
     Box::pin(tree.set_tags()).await?;
     Box::pin(tree.send_credits()).await
 }
@@ -104,6 +104,29 @@ pub(crate) fn moved_folders(pass: &Pass) -> Result<Vec<String>, Failure> {
         }
     }
     Ok(moved)
+}
+
+/// Returns the parent, the name and the kind that an imported folder or file had at the source.
+pub(crate) fn source_place(
+    pass: &Pass,
+    id: &str,
+) -> Result<Option<(String, String, Kind)>, Failure> {
+    Ok(entry(pass, id)?.map(|it| (it.spot.parent, it.spot.source_name, it.kind)))
+}
+
+/// Waits for a move or deletion that has become a job.
+pub(crate) async fn wait_for<T>(pass: &Pass, started: Started<T>) -> Result<(), Failure> {
+    let Started::Job(job) = started else { return Ok(()) };
+    let mut job = *job;
+    while !job.status.is_final() {
+        pass.engine.world.sleep(JOB_POLL).await;
+        job = pass.engine.client.job(&job.id).await?;
+    }
+    match (job.status, job.error) {
+        (JobStatus::Succeeded, _) => Ok(()),
+        (_, Some(error)) => Err(Failure::refused(error.code, error.message, None)),
+        (_, None) => Err(Failure::new(Exit::Failed, format!("job {} was cancelled", job.id))),
+    }
 }
 
 /// Whether an item that the manifest lacks may be in a part that the export could not read.
@@ -209,24 +232,9 @@ impl<'a> Tree<'a> {
             Item::Folder(folder) => !folder.is_deleted,
         }))
     }
-
-    /// Waits for a move or deletion that has become a job.
-    async fn finish<T>(&self, started: Started<T>) -> Result<(), Failure> {
-        let Started::Job(job) = started else { return Ok(()) };
-        let mut job = *job;
-        while !job.status.is_final() {
-            self.pass.engine.world.sleep(JOB_POLL).await;
-            job = self.client.job(&job.id).await?;
-        }
-        match (job.status, job.error) {
-            (JobStatus::Succeeded, _) => Ok(()),
-            (_, Some(error)) => Err(Failure::refused(error.code, error.message, None)),
-            (_, None) => Err(Failure::new(Exit::Failed, format!("job {} was cancelled", job.id))),
-        }
-    }
 }
 
 /// A 404 without an error code comes from a proxy, and says nothing about the item.
-fn is_absent(error: &CallError) -> bool {
+pub(crate) fn is_absent(error: &CallError) -> bool {
     matches!(error.status(), Some(404 | 410)) && error.code().is_some()
 }

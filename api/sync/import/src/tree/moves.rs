@@ -146,15 +146,18 @@ impl Tree<'_> {
                 self.pass.journal.put(STALE_SHARES, "", &true)?;
             }
             self.intend(id, &Intent { spot: spot.clone(), action: Action::Move })?;
-            self.pass.journal.commit()?;
+            self.pass.commit().await?;
             let is_root = spot.parent_id == share_id;
             let target = Target {
                 target_folder_id: (!is_root).then(|| spot.parent_id.clone()),
                 target_share_id: is_root.then(|| share_id.to_owned()),
                 name: Some(spot.name.clone()),
             };
-            self.finish(self.client.start_move(entry.item_type(), &entry.id, &target).await?)
-                .await?;
+            super::wait_for(
+                self.pass,
+                self.client.start_move(entry.item_type(), &entry.id, &target).await?,
+            )
+            .await?;
             self.drop_intent(id)?;
             self.generation.set(self.generation.get() + u64::from(takes_items_along));
         }

@@ -10,7 +10,7 @@ const EXTENSION_MAX: usize = 16;
 
 /// Returns the name in NFC. Each forbidden character and a final dot or space become `_`, a
 /// device name gets `_` after its stem, and a long name is shortened before its extension.
-pub(super) fn clean(source: &str) -> Name {
+pub(crate) fn clean(source: &str) -> Name {
     let mut text: String = if source.is_ascii() { source.into() } else { source.nfc().collect() };
     loop {
         match Name::new(&text, POLICY) {
@@ -37,7 +37,7 @@ fn shorten(text: &str) -> String {
 }
 
 /// Returns the name for the second or a later item of one name.
-pub(super) fn numbered(name: &Name, number: u64) -> Name {
+pub(crate) fn numbered(name: &Name, number: u64) -> Name {
     name.marked(&format!(" ({number})"))
 }
 

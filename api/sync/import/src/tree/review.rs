@@ -146,7 +146,7 @@ impl Tree<'_> {
         let (session, _) = Box::pin(upload::stage(engine, source, &place)).await?;
         let action = Action::ConflictCopy { session: session.clone(), step: step.clone() };
         self.intend(&job.id, &Intent { spot: job.spot.clone(), action })?;
-        self.pass.journal.commit()?;
+        self.pass.commit().await?;
         let edit = ApplyChange {
             resource_id: Some(entry.id.clone()),
             base_version_id: entry.version_id().map(str::to_owned),

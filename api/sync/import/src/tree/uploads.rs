@@ -53,7 +53,7 @@ impl Tree<'_> {
             ready.push(job);
         }
         if is_amended {
-            self.pass.journal.commit()?;
+            self.pass.commit().await?;
         }
         let (known, mut jobs): (Vec<_>, Vec<_>) =
             ready.into_iter().partition(|it| it.entry.is_some());
@@ -306,7 +306,7 @@ impl Tree<'_> {
                 self.adapt(&mut job, 0);
                 job.steps[0].current = None;
                 self.intend(&job.id, &job.intent())?;
-                return self.pass.journal.commit().map(|()| Some(job));
+                return self.pass.commit().await.map(|()| Some(job));
             }
             (TransferError::ChangedLocally(_), _) => Failure::new(
                 Exit::Failed,

@@ -33,7 +33,7 @@ pub(crate) struct RcloneArguments {
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("destination").required(true).multiple(true))]
 struct ExportArguments {
-    /// A CSV table with the columns folder, owner, share, contributors, readers and managers
+    /// A table with the columns folder, owner, share, contributors, readers and managers
     #[arg(long, value_name = "FILE", value_parser = local_path(), group = "destination")]
     #[arg(conflicts_with_all = ["owner", "share"])]
     map: Option<PathBuf>,

@@ -78,7 +78,7 @@ pub(super) async fn resource(
     })
 }
 
-fn read_password() -> Result<String, Failure> {
+pub(super) fn read_password() -> Result<String, Failure> {
     let line = std::io::stdin().lines().next().and_then(Result::ok);
     let line = line.map(|line| line.trim_start_matches('\u{FEFF}').to_owned());
     let line = line.filter(|line| !line.is_empty());

@@ -29,6 +29,7 @@ mod locks;
 mod login;
 mod lost_access;
 mod members;
+mod merge_accounts;
 pub(crate) mod notices;
 mod offboard;
 mod quota;
@@ -185,6 +186,7 @@ async fn dispatch(cli: &Cli, command: Command) -> Result<(), Failure> {
         }
         Command::Rewind(arguments) => Box::pin(rewind::run(cli, arguments)).await,
         Command::Offboard(arguments) => Box::pin(offboard::run(cli, arguments)).await,
+        Command::MergeAccounts(arguments) => Box::pin(merge_accounts::run(cli, arguments)).await,
         Command::Import { command } => Box::pin(import::run(cli, command)).await,
         Command::Belongings { command } => Box::pin(belongings::run(cli, command)).await,
         Command::Hold { command } => Box::pin(holds::run(cli, command)).await,

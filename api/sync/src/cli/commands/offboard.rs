@@ -181,7 +181,7 @@ fn reference(belonging: &Belonging) -> String {
     format!("{}:{}", belonging.kind, belonging.id)
 }
 
-fn describe_belonging(belonging: &Belonging, is_done: bool) -> String {
+pub(super) fn describe_belonging(belonging: &Belonging, is_done: bool) -> String {
     let (planned, done) = match belonging.action {
         BelongingAction::End => ("to end", "ended"),
         BelongingAction::Pause => ("to pause", "paused"),
@@ -272,7 +272,7 @@ fn describe(preview: &OffboardingPreview, arguments: &OffboardArguments) -> Vec<
 }
 
 /// Names a skipped item and the next step. A link or a conflict has only its id.
-async fn describe_skipped(client: &Client, id: &str, reason: &str) -> String {
+pub(super) async fn describe_skipped(client: &Client, id: &str, reason: &str) -> String {
     let place = match client.item(id).await {
         Ok(Item::File(file)) => Some((file.share_id, file.path)),
         Ok(Item::Folder(folder)) => Some((folder.share_id, folder.path)),
@@ -291,7 +291,7 @@ async fn describe_skipped(client: &Client, id: &str, reason: &str) -> String {
     }
 }
 
-fn summarize(leaver: &str, result: &Offboarding) -> Vec<String> {
+pub(super) fn summarize(leaver: &str, result: &Offboarding) -> Vec<String> {
     let OffboardingCounts { shares, folders, files, conflicts, links, .. } = result.counts;
     let mut lines = vec![
         format!("{leaver} can no longer sign in"),

@@ -1,4 +1,4 @@
-//! Reads the rows of the map from CSV, as spreadsheets and editors save it.
+//! Reads the rows of the map from a workbook, or from CSV as spreadsheets and editors save it.
 
 use super::{Role, fold};
 
@@ -77,8 +77,10 @@ impl Row<'_> {
 
 /// Passes each row below the header to `visit`, and returns the unknown headings.
 pub(super) fn read(bytes: &[u8], visit: &mut dyn FnMut(&Row)) -> Result<Vec<String>, String> {
-    let is_workbook = bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0");
-    let decoded = api_charset::decode_names(bytes, None).filter(|_| !is_workbook);
+    let bytes =
+        crate::workbook::as_csv(bytes, |it| Column::of_heading(it) == Some(Column::Folder))?;
+    let is_old_workbook = bytes.starts_with(b"\xd0\xcf\x11\xe0");
+    let decoded = api_charset::decode_names(&bytes, None).filter(|_| !is_old_workbook);
     let decoded = decoded.ok_or("it is not text; in your spreadsheet, save it as CSV")?;
     if decoded.is_ambiguous {
         return Err("its character encoding is unclear; save it as CSV in UTF-8".to_owned());

@@ -70,7 +70,7 @@ fn a_doubtful_table_is_refused_with_its_row() {
     check(b"folder,share,exclude\na,S,*.tmp", Err("row 2: \"*.tmp\" in the column exclude"));
     check(b"a,ann@x\n", Err("no header"));
     check(b"folder,owner,Owner\na,ann@x,bob@x", Err("two columns for the owner"));
-    check(b"PK\x03\x04folder,owner", Err("save it as CSV"));
+    check(b"PK\x03\x04folder,owner", Err("no readable Excel workbook"));
 }
 
 #[test]
