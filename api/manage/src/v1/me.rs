@@ -102,7 +102,8 @@ fn token_limit(tables: &dyn Reader, viewer: &Viewer) -> Result<Option<TokenLimit
 
 /// List the caller's shares
 ///
-/// Returns the shares of which the caller is a member, directly or through a group.
+/// Returns the shares of which the caller is a member, directly or through a group, and those whose
+/// root an ACL entry lets the caller read.
 #[route(get, path = "/users/me/shares", tag = "users", params(PageQuery),
     responses((status = 200, description = "A page of shares.", body = MyShareList)))]
 async fn list_my_shares(
@@ -121,10 +122,12 @@ async fn list_my_shares(
 }
 
 fn my_share(view: share::ShareView) -> MyShareDetails {
+    let contributes = (node_base::Role::Contributor.permissions() & !view.mask).is_empty();
+    let unnamed = if contributes { RoleName::Contributor } else { RoleName::Reader };
     let share = MyShare {
         id: view.id.to_string(),
         share_type: present::share::share_type(view.share.kind),
-        role: view.role.map_or(RoleName::Reader, present::share::role),
+        role: view.role.map_or(unnamed, present::share::role),
         owner_id: present::people::principal_id(view.share.owner),
         quota_bytes: view.quota_bytes,
         used_bytes: view.used_bytes,

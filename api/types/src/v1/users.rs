@@ -205,7 +205,8 @@ pub struct MyShareDetails {
     #[serde(rename = "type")]
     #[serde(deserialize_with = "crate::unknown::fallback")]
     pub share_type: ShareType,
-    /// The highest role that the caller has, directly or through a group.
+    /// The highest role that the caller has, directly or through a group. Without a membership, it
+    /// is `contributor` if the caller has that role's permissions at the root, or else `reader`.
     #[serde(deserialize_with = "crate::unknown::fallback")]
     pub role: RoleName,
     pub owner_id: String,
@@ -216,7 +217,7 @@ pub struct MyShareDetails {
     /// readable.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub no_access: bool,
-    /// Set if the caller's access amounts to such a role. Without a membership, `role` is `reader`.
+    /// Set if the caller's access amounts to such a role.
     #[serde(default, deserialize_with = "crate::unknown::none")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limited_role: Option<LimitedRoleName>,

@@ -122,15 +122,17 @@ pub fn visible(
     Ok(pager.page())
 }
 
-/// Returns the shares in which the viewer has a membership, even if an ACL denies their root, or a
-/// limited role (editor or uploader).
+/// Returns the shares in which the viewer has a membership, even if an ACL denies their root, and
+/// those whose root an ACL entry lets them read.
 pub fn memberships(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<ShareView>, TableError> {
     let mut views = Vec::new();
     for share in candidate_shares(tables, viewer)? {
         let chain = Chain::root(tables, viewer.tenant(), share)?;
         let Some(chain) = chain.filter(|chain| !chain.is_trashed()) else { continue };
-        let view = ShareView::of(tables, viewer, chain)?;
-        if view.role.is_some() || (view.limited_role.is_some() && view.may_read()) {
+        let view = ShareView::of(tables, viewer, chain.clone())?;
+        if view.role.is_some()
+            || viewer.without_override().mask(tables, &chain)?.contains(Permission::Read)
+        {
             views.push(view);
         }
     }
