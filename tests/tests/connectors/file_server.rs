@@ -19,7 +19,7 @@ use tests_remote::{Ace, Samba};
 
 use super::directory::Slapd;
 use super::permissions::rights;
-use super::{ADMIN, Admin, Connector, SMB, list, local_tree, node, text};
+use super::{ADMIN, Admin, Connector, SMB, list, local_tree, node, put_unix, text, unix_server};
 
 const UNKNOWN: &str = "S-1-5-21-9-9-9-1001";
 const ACCOUNTS: &str = "--accounts=accounts.csv";
@@ -31,7 +31,7 @@ struct Site {
     client: Client,
     server: Server,
     samba: Samba,
-    _slapd: Slapd,
+    slapd: Slapd,
 }
 
 /// Returns the ACL of the folder with this number, and whether it has no other entries.
@@ -79,6 +79,7 @@ fn fill(samba: &Samba, scratch: &Path, real: Option<&Path>) {
             ("homes/Alice", (true, vec![allow("alice", Ace::FULL), allow("carol", Ace::READ)])),
             ("homes/bob", (true, vec![allow("bob", Ace::FULL)])),
             ("homes/bob/review", (true, vec![allow("admin", Ace::FULL)])),
+            ("homes/carol", (true, vec![Ace::allow("carol", Ace::FULL, 0)])),
             ("homes/leaver", (true, vec![allow("carol", Ace::FULL)])),
         ]
         .map(|(path, acl)| (path.to_owned(), acl)),
@@ -90,6 +91,7 @@ fn fill(samba: &Samba, scratch: &Path, real: Option<&Path>) {
         }
         owner.write(&format!("{path}/a.txt"), path.as_bytes()).unwrap();
     }
+    owner.set_acl("homes/carol/a.txt", true, &[Ace::allow("carol", Ace::FULL, 0)]).unwrap();
     owner.write("top.txt", b"top").unwrap();
     let mut commands = "prompt\nrecurse\n".to_owned();
     for (number, entry) in real.into_iter().flat_map(|it| fs::read_dir(it).unwrap()).enumerate() {
@@ -101,8 +103,8 @@ fn fill(samba: &Samba, scratch: &Path, real: Option<&Path>) {
 }
 
 impl Site {
-    fn start(real: Option<&Path>) -> Self {
-        let (samba, slapd) = (Samba::start(), Slapd::start());
+    fn start(samba: Samba) -> Self {
+        let slapd = Slapd::start();
         let server = node(&samba.path().with_file_name("node"));
         let admin = Admin::new(&server);
         let mut entries = "dn: ou=smb,dc=test\nobjectClass: organizationalUnit\n\n".to_owned();
@@ -131,8 +133,7 @@ impl Site {
         wait("the sync ends", || admin.get("/admin/directory")["status"] != "syncing");
         let client = Client::new(&server, ADMIN);
         fs::write(client.path("accounts.csv"), accounts).unwrap();
-        fill(&samba, client.home(), real);
-        Self { admin, client, server, samba, _slapd: slapd }
+        Self { admin, client, server, samba, slapd }
     }
 
     /// Runs a pass that must end with this exit code, and returns its output and its report.
@@ -140,7 +141,8 @@ impl Site {
     fn pass(&self, client: &Client, password: Option<&str>, flags: &[&str], code: i32) -> String {
         let address = format!("//127.0.0.1:{}/{}", self.samba.port(), Samba::SHARE);
         let mut command = client.command(&["import", "file-server", &address, "--user=admin"]);
-        command.args(["--homes=homes/*", "--report=out"]).args(flags);
+        // Later passes remember it.
+        command.args(password.map(|_| "--homes=homes/*")).arg("--report=out").args(flags);
         command.args(password.map(|_| "--password-stdin")).stdin(Stdio::piped());
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         drop(child.stdin.take().unwrap().write_all(password.unwrap_or_default().as_bytes()));
@@ -235,7 +237,8 @@ fn assert_reported(report: &str, lines: &[&str]) {
 #[test]
 fn a_file_server_moves_in_with_its_permissions_and_homes() {
     let real = std::env::var_os("SCAIDRIVE_TEST_FILE_SERVER_FILES");
-    let site = Site::start(real.as_ref().map(Path::new));
+    let site = Site::start(Samba::start());
+    fill(&site.samba, site.client.home(), real.as_ref().map(Path::new));
     let (client, password) = (&site.client, Some(Samba::PASSWORD));
     site.pass(client, None, &[], 2);
     site.pass(client, Some("wrong"), &[], 1);
@@ -267,6 +270,7 @@ fn a_file_server_moves_in_with_its_permissions_and_homes() {
 
     let mut files = site.files("data", ("", ""));
     files.extend(site.files("alice", ("", "homes/Alice/")));
+    files.extend(site.files("carol", ("", "homes/carol/")));
     let mut expected = local_tree(&site.samba.path());
     let is_left =
         |path: &str| [".recycle/", "$RECYCLE.BIN/", "link/"].iter().any(|it| path.starts_with(it));
@@ -281,8 +285,100 @@ fn a_file_server_moves_in_with_its_permissions_and_homes() {
     let [alice, bob] =
         ["alice", "bob"].map(|it| Client::new(&site.server, &format!("{it}@example.org")));
     assert_eq!(files["homes/Alice/a.txt"]["owner_id"], alice.json(&["whoami"])["id"]);
+    assert!(bob.run(&["shares"]).output.contains("data"));
     assert_eq!(bob.run(&["cat", "data:/d2/a.txt"]).output, "d2");
     assert_ne!(bob.try_run(&["mkdir", "data:/new"]).code, Some(0));
     alice.run(&["mkdir", "data:/new"]);
     client.run(&["acl", "set", "data:/new", "bob@example.org", "read"]);
+}
+
+#[test]
+fn a_unix_folder_guards_its_contents_after_the_move_needs_root() {
+    let site = Site::start(unix_server());
+    put_unix(&site.samba, "", "admin", 0o755);
+    for (path, owner, mode) in [
+        ("eng", "admin", 0o2770),
+        ("eng/team.txt", "carol", 0o664),
+        ("eng/own.txt", "carol", 0o644),
+        ("eng/private.txt", "alice", 0o600),
+        ("eng/sub", "carol", 0o2775),
+        ("eng/sub/deep.txt", "carol", 0o664),
+        ("eng/boss", "alice", 0o700),
+        ("fin", "admin", 0o750),
+        ("fin/both", "admin", 0o750),
+        ("fin/both/a.txt", "admin", 0o644),
+        ("open", "admin", 0o777),
+        ("open/draft.txt", "alice", 0o666),
+        ("homes", "admin", 0o755),
+        ("homes/bob", "bob", 0o700),
+        ("homes/bob/a.txt", "bob", 0o600),
+    ] {
+        put_unix(&site.samba, path, owner, mode);
+    }
+    let root = site.samba.path();
+    std::os::unix::fs::chown(root.join("fin"), None, Some(Samba::unix_id("fin"))).unwrap();
+    std::os::unix::fs::symlink("open/draft.txt", root.join("link.txt")).unwrap();
+    let flags = [ACCOUNTS, "--exclude=/link.txt", "--last"];
+    let report = site.pass(&site.client, Some(Samba::PASSWORD), &flags, 0);
+    assert_reported(&report, &["left_behind,link.txt,", "changed,fin/both,", "share of bob@"]);
+    let mut files = site.files("data", ("", ""));
+    files.extend(site.files("bob", ("", "homes/bob/")));
+    assert_eq!((files.len(), site.narrowings(&files, true)), (7, vec![]));
+
+    let [alice, bob, carol] =
+        Samba::USERS.map(|it| Client::new(&site.server, &format!("{it}@example.org")));
+    let reads =
+        |who: &Client, path: &str| who.try_run(&["cat", &format!("data:/{path}")]).code == Some(0);
+    fs::write(alice.path("new.txt"), "new").unwrap();
+    alice.run(&["put", "new.txt", "data:/eng/new.txt"]);
+    alice.run(&["mv", "data:/open/draft.txt", "data:/eng/boss/draft.txt"]);
+    assert!(reads(&carol, "eng/new.txt") && !reads(&carol, "eng/boss/draft.txt"));
+    let contents = ["eng/team.txt", "eng/own.txt", "eng/sub/deep.txt", "eng/private.txt"];
+    site.client.run(&["acl", "set", "data:/eng", "bob@example.org", "read"]);
+    assert_eq!(contents.map(|path| reads(&bob, path)), [true, true, true, false]);
+
+    assert!(reads(&carol, "fin/both/a.txt"));
+    site.slapd.modify(
+        "dn: cn=eng,ou=smb,dc=test\nchangetype: modify\ndelete: member\n\
+         member: cn=carol,ou=smb,dc=test\n",
+    );
+    site.client.run(&["directory", "sync"]);
+    assert_eq!(contents.map(|path| reads(&carol, path)), [false; 4]);
+    assert!(!reads(&carol, "fin/both/a.txt"));
+    let own = format!("/files/{}", text(&files["eng/own.txt"]["id"]));
+    fs::write(carol.path("late.txt"), "late").unwrap();
+    assert_ne!(carol.try_run(&["put", "late.txt", "data:/eng/own.txt"]).code, Some(0));
+    assert_eq!(site.admin.get(&own)["version_id"], files["eng/own.txt"]["version_id"]);
+}
+
+#[test]
+fn work_between_passes_stays_open_and_a_dry_run_changes_no_option() {
+    let site = Site::start(Samba::start());
+    let (owner, password) = (site.samba.user(Samba::ADMIN), Some(Samba::PASSWORD));
+    owner.set_acl("", true, &[Ace::allow("everyone", Ace::MODIFY, Ace::BOTH)]).unwrap();
+    for folder in ["homes", "gone", "old", "archive", "secret"] {
+        owner.create_folder(folder).unwrap();
+        owner.write(&format!("{folder}/a.txt"), folder.as_bytes()).unwrap();
+    }
+    owner.set_acl("secret", true, &[Ace::allow(UNKNOWN, Ace::READ, Ace::BOTH)]).unwrap();
+    site.pass(&site.client, password, &[ACCOUNTS], 0);
+    let bob = Client::new(&site.server, "bob@example.org");
+    let share = site.share("data").unwrap().share;
+    let at = |path: &str| format!("{share}:/Incoming/{path}");
+    fs::write(bob.path("work"), "work").unwrap();
+    bob.run(&["mv", &at("old"), &at("renamed")]);
+    bob.run(&["put", "work", &at("renamed/a.txt")]);
+    bob.run(&["put", "work", &at("gone/new.txt")]);
+    fs::remove_dir_all(site.samba.path().join("gone")).unwrap();
+
+    fs::write(site.client.path("wide.csv"), format!("source,target\n{UNKNOWN},everyone")).unwrap();
+    site.pass(&site.client, password, &["--dry-run", "--accounts=wide.csv"], 0);
+    site.pass(&site.client, None, &["--exclude=/archive", "--exclude=/old"], 0);
+    let report = site.pass(&site.client, None, &["--last", "--include=/old"], 0);
+    assert_reported(&report, &["access_lost,archive,", "changed,renamed,"]);
+    let read = |path: &str| bob.try_run(&["cat", &format!("data:/{path}")]).output;
+    let paths = ["renamed/a.txt", "gone/new.txt", "old/a.txt", "archive/a.txt", "secret/a.txt"];
+    assert_eq!(paths.map(read), ["work", "work", "old", "", ""]);
+    site.client.run(&["acl", "remove", "data:/archive", "everyone", "--deny"]);
+    assert_eq!(read("archive/a.txt"), "archive");
 }

@@ -169,6 +169,7 @@ impl Run {
             Box::pin(pass.report_kept_back()).await?;
             Box::pin(pass.refresh_readers()).await?;
             Box::pin(pass.detach_kept_back()).await?;
+            Box::pin(pass.store_bonds()).await?;
         }
         if self.is_outdated.swap(false, Ordering::Relaxed) && progress.scans < SCANS_MAX {
             self.scan(progress).await?;

@@ -5,8 +5,10 @@
 
 mod audience;
 mod authors;
+mod bonds;
 mod closing;
 mod deleters;
+mod inheritance;
 mod namesakes;
 mod present;
 mod publishing;
@@ -23,7 +25,9 @@ use api_ops::meta::command::connector::{
 };
 use api_ops::meta::query::connector::Author;
 use api_ops::meta::table::acl::Trustee;
-use api_ops::meta::table::connector::{ConnectorKind, RunMode, SourcePrincipal, SyncRecord};
+use api_ops::meta::table::connector::{
+    ConnectorKind, PathListKind, RunMode, SourcePrincipal, SyncRecord,
+};
 use api_ops::meta::table::item::ItemId;
 use api_sync_core::{Step, split};
 use node_base::limits::ACL_ENTRIES_MAX;
@@ -32,6 +36,7 @@ use tokio::sync::OnceCell;
 pub(super) use self::present::PresentRights;
 
 use self::audience::{Gate, Memberships};
+use self::inheritance::Folds;
 use self::namesakes::Namesakes;
 use self::stored::{CLOSED, INHERITED};
 use self::traversal::{OuterAcls, OuterChecks};
@@ -83,6 +88,11 @@ struct State {
     principals: BTreeMap<String, SourcePrincipal>,
     /// The items with a reader who may not traverse a folder on the way.
     narrowed: BTreeSet<String>,
+    /// In a move, the Unix items whose ACL names users in place of a group, and does not inherit.
+    by_user: BTreeMap<String, BTreeSet<bonds::Condition>>,
+    /// In a move, the topmost copies that the last pass has not found at the source.
+    unlisted: Vec<(PathListKind, String)>,
+    folds: Folds,
     /// By path, as of the last pass without moves.
     authors: BTreeMap<String, Author>,
 }
@@ -131,10 +141,13 @@ impl Permissions {
         state.is_complete.then_some(all)
     }
 
-    /// Returns the topmost items whose ACL admits a user whom a folder on the way stops.
-    pub(super) fn narrowed(&self) -> Vec<String> {
+    /// Returns the entries of the run's lists that concern permissions.
+    pub(super) fn listed(&self) -> Vec<(PathListKind, String)> {
         let state = lock(&self.state);
-        state.narrowed.iter().filter(|path| !state.is_below_narrowed(path)).cloned().collect()
+        let narrowed = state.narrowed.iter().filter(|path| !state.is_below_narrowed(path));
+        let narrowed = narrowed.map(|path| (PathListKind::Narrowed, path.clone()));
+        let by_user = state.by_user.keys().map(|path| (PathListKind::ByUser, path.clone()));
+        narrowed.chain(by_user).chain(state.unlisted.iter().cloned()).collect()
     }
 
     fn note_principals(&self, path: &str, acl: &Acl) {
@@ -170,8 +183,20 @@ impl Pass<'_> {
         let is_folder = entry.kind == EntryKind::Folder;
         let parent = lock(&permissions.state).verified.get(split(path).0).cloned();
         let parent = parent.filter(|_| !path.is_empty() && self.may_inherit(permissions, path));
+        let is_folded = self.run.planner.is_move && acl.unix_owner.is_some();
+        let (acl, needs_creator) = match permissions.memberships.get().filter(|_| is_folded) {
+            Some(users) => {
+                let mut state = lock(&permissions.state);
+                let folded = state.folds.get((acl, is_folder), parent.clone(), users);
+                if !folded.0.protected {
+                    state.by_user.remove(path);
+                }
+                folded
+            }
+            None => (Arc::clone(&acl), authors::needs_creator_entry(&acl)),
+        };
         let mut own = to_imported(&acl.relative_to(parent.as_deref(), is_folder));
-        if is_folder && self.snapshot.has_authors && authors::needs_creator_entry(&acl) {
+        if is_folder && self.snapshot.has_authors && needs_creator {
             authors::add_creator_entry(&mut own);
         }
         if own.entries.len() > ACL_ENTRIES_MAX {

@@ -49,6 +49,8 @@ pub(super) struct Planner {
     pub(super) has_editors: bool,
     /// The records are from a backup.
     pub(super) is_merging: bool,
+    /// The connector moves a file server in, and its ACLs are to outlast it.
+    pub(super) is_move: bool,
     /// Goes before the extension of a conflict copy at the source.
     pub(super) mark: String,
     pub(super) check_name: NameCheck,

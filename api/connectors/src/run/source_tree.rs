@@ -59,6 +59,14 @@ impl SourceTree {
                 ambiguous.insert(normalized(&other.path, policy));
             }
         }
+        // A link has a problem, but no entry.
+        for path in tree.problems.keys().filter(|path| !path.is_empty()) {
+            let reason = filter.skip_reason(path, true);
+            if let Some(reason) = reason.filter(|_| !is_within(&tree.excluded, path)) {
+                tree.skip_reasons.insert(path.clone(), reason);
+                tree.excluded.insert(path.clone());
+            }
+        }
         tree.skip_reasons.extend(listing.ignored.into_iter().map(|it| (it, SkipReason::System)));
         tree.entries.retain(|path, _| !is_within(&ambiguous, path));
         let excluded = &tree.excluded;

@@ -13,7 +13,8 @@ use api_ops::meta::command::connector::{
 };
 use api_ops::meta::query::connector::{self, ConnectorView};
 use api_ops::meta::query::directory_sync;
-use api_ops::meta::table::connector::{PathListKind, RunMode, RunReport};
+use api_ops::meta::table::connector::{Direction, RunMode, RunReport};
+use api_ops::meta::table::import::MovingConnectors;
 use api_ops::meta::table::share::Shares;
 use api_ops::meta::{Reader, Refusal, TableError, table};
 use futures_util::future::BoxFuture;
@@ -81,6 +82,7 @@ struct Setup {
     reviewed: ReviewedDeletions,
     /// The cluster's feature level.
     level: u32,
+    is_move: bool,
 }
 
 fn read_setup(
@@ -101,6 +103,8 @@ fn read_setup(
     Ok(Some(Box::new(Setup {
         reviewed: ReviewedDeletions::new(connector::reviewed_lists(tables, &view, run.mode)?),
         level: table::level::active(tables)?,
+        is_move: view.row.rules.direction == Direction::Import
+            && table::has::<MovingConnectors>(tables, &(tenant, id))?,
         view,
         mode: run.mode,
         started_at: run.started_at,
@@ -154,7 +158,8 @@ impl RunWorker {
         if !matches!(setup.mode, RunMode::Scheduled | RunMode::Change) {
             source.allow_sign_in().await;
         }
-        let Setup { view, mode, started_at, policy, identities, reviewed, level, .. } = *setup;
+        let Setup { view, mode, started_at, policy, identities, reviewed, level, is_move, .. } =
+            *setup;
         let names: Arc<dyn Source> = Arc::clone(&source);
         let planner = Planner {
             filter: Filter::new(&view.row.rules).map_err(Stop::Failed)?,
@@ -167,6 +172,7 @@ impl RunWorker {
             lists_kept_back: level >= feature::KEPT_BACK_ITEMS,
             has_editors: level >= feature::CONNECTOR_EDITORS,
             is_merging: view.is_merging,
+            is_move,
             mark: aside_mark(started_at),
             check_name: Box::new(move |path: &str| {
                 names.check_path(path).err().map(|error| error.message)
@@ -265,8 +271,8 @@ impl Run {
     async fn store_lists(&self, progress: &mut Progress, end: &RunEnd) -> Result<(), Stop> {
         let principals = end.principals.as_deref().unwrap_or_default();
         if self.ops().read_local(table::level::active).await? >= feature::COMPLETE_IMPORTS {
-            for path in self.permissions.iter().flat_map(Permissions::narrowed) {
-                progress.lists.add(PathListKind::Narrowed, &path);
+            for (kind, path) in self.permissions.iter().flat_map(Permissions::listed) {
+                progress.lists.add(kind, &path);
             }
         }
         let lists = std::mem::take(&mut progress.lists).finish(self.planner.mode, principals);

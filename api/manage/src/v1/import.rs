@@ -33,6 +33,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
     journals::routes()
         .routes(routes!(import_guest))
         .routes(routes!(await_group))
+        .routes(routes!(mark_move))
         .routes(routes!(set_group_bonds))
         .routes(routes!(raise_acl))
         .routes(routes!(import_password))
@@ -303,6 +304,22 @@ async fn await_group(
 ) -> Result<Done, ApiError> {
     let group = path_id(&id, ResourceKind::Group)?;
     state.ops.propose(&call, command::AwaitGroup { group }).await?;
+    Ok(Done)
+}
+
+/// Use a connector for a move
+///
+/// Requires an administrator. While the connector only imports, its runs store Unix modes as ACLs
+/// that folders pass on. Items that users rename keep their readers. Runs have three more lists.
+#[route(put, path = "/admin/import/connectors/{id}", tag = "import",
+    responses((status = 204, description = "The connector moves its source in.")))]
+async fn mark_move(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Done, ApiError> {
+    let connector = path_id(&id, ResourceKind::Connector)?;
+    state.ops.propose(&call, command::MarkMove { connector }).await?;
     Ok(Done)
 }
 

@@ -85,6 +85,9 @@ pub(crate) struct FileServerArguments {
     /// Leave behind what matches, such as /Archive or '*.tmp'; repeatable
     #[arg(long, value_name = "PATTERN")]
     pub(crate) exclude: Vec<String>,
+    /// Drop this pattern, which an earlier pass has excluded; repeatable
+    #[arg(long, value_name = "PATTERN")]
+    pub(crate) include: Vec<String>,
     /// Table with the columns source and target, for accounts that the directory lacks
     #[arg(long, value_name = "FILE")]
     pub(crate) accounts: Option<PathBuf>,

@@ -38,6 +38,7 @@ const TAGGED: &[&str] = &[
 /// The scope by the start of a path: for reading, and for other methods. The first match applies.
 const SCOPES: &[(&str, &str, &str)] = &[
     ("/admin/import/access/", "tenant:admin", "tenant:admin"),
+    ("/admin/import/connectors/", "tenant:admin", "tenant:admin"),
     ("/admin/import/favorites", "tenant:admin", "tenant:admin"),
     ("/admin/import/folders/", "tenant:admin", "tenant:admin"),
     ("/admin/import/groups/", "tenant:admin", "tenant:admin"),

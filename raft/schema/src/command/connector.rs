@@ -15,6 +15,7 @@ use crate::table::connector::{
     Connector, IdentityMapping, KeptBackReason, PathList, RunCounts, RunMode, RunReport,
     SourcePrincipal, SourceReaders, SyncRecord,
 };
+use crate::table::import::GroupBond;
 use crate::table::item::ItemId;
 use crate::table::save::SaveSign;
 
@@ -83,6 +84,9 @@ commands! {
         /// Lets the next run publish up to [`CHANGES_MAX`] items that are kept back.
         ReleaseKeptBack { id: ConnectorId, items: Vec<ItemId> } -> (), feature_level 6, by User,
             escalates_to Nothing, tenant_alive ViaCaller, guests IfPermitted, scoped_tokens Refused;
+        /// Replaces the bonds that a user has on these items of a move.
+        SetMoveBonds { run: RunLease, user: UserId, bonds: Vec<GroupBond> } -> (), feature_level 7,
+            by Node, escalates_to Nothing, tenant_alive ViaRows;
     }
 }
 

@@ -5,7 +5,8 @@
 //! only if it names that value's stamp in `replaces`.
 
 use node_base::{
-    AceId, FileId, FolderId, GroupId, PermissionSet, Role, Sha256, Timestamp, UserId, sha256,
+    AceId, ConnectorId, FileId, FolderId, GroupId, PermissionSet, Role, Sha256, Timestamp, UserId,
+    sha256,
 };
 use serde::{Deserialize, Serialize};
 
@@ -77,6 +78,9 @@ commands! {
             scoped_tokens Refused;
         /// Empties a journal at once, and deletes some of its parts. Returns 0 when it is gone.
         DeleteJournal { id: Sha256 } -> u32, feature_level 7, by User, escalates_to Nothing,
+            tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
+        /// Says that a connector moves its source in, so that its ACLs are to outlast it.
+        MarkMove { connector: ConnectorId } -> (), feature_level 7, by User, escalates_to Nothing,
             tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
     }
 }

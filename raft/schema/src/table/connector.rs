@@ -487,8 +487,14 @@ pub enum PathListKind {
     /// Has one hash of all held deletions, listed or not. Needs `feature::CONNECTOR_REVIEWS`.
     HeldDigest,
     /// The topmost items whose ACL admits a user who may not traverse a folder on the way. Needs
-    /// `feature::COMPLETE_IMPORTS`.
+    /// `feature::COMPLETE_IMPORTS`, as do the lists of a move below.
     Narrowed,
+    /// The topmost copies that are closed, because the source does not list them.
+    Closed,
+    /// The topmost copies that users have renamed or moved.
+    Detached,
+    /// The topmost items whose ACL names users in place of a Unix group.
+    ByUser,
 }
 
 /// The rule that leaves a path out.

@@ -1,9 +1,12 @@
 //! What an import from another system leaves beside the ordinary rows. Needs feature level 6.
 
-use node_base::{GroupId, PermissionSet, Sha256, ShareId, TenantId, Timestamp, UserId, VersionId};
+use node_base::{
+    ConnectorId, GroupId, PermissionSet, Sha256, ShareId, TenantId, Timestamp, UserId, VersionId,
+};
 use serde::{Deserialize, Serialize};
 
 use super::acl::Target;
+use super::connector::Connectors;
 use super::item::{ItemId, Items};
 use super::people::{Groups, Users};
 use super::share::Shares;
@@ -35,6 +38,9 @@ tables! {
         owner Tenant, tenant_archive Exported, where deleted_with Groups[0, 1];
     GroupBonds(1203, "group_bonds"): (TenantId, UserId) => Vec<GroupBond>,
         owner Tenant, tenant_archive Exported, where deleted_with Users[0, 1];
+    /// The connectors that move a file server in.
+    MovingConnectors(1205, "moving_connectors"): (TenantId, ConnectorId) => (),
+        owner Tenant, tenant_archive Exported, where deleted_with Connectors[0, 1];
 }
 
 /// What an import has done so far, as a log of numbered parts. One *writer* at a time extends it.

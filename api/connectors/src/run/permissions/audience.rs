@@ -22,8 +22,8 @@ type Entry = AclEntry<Trustee>;
 /// A tenant's users without its guests, and the members of each group that has any.
 #[derive(PartialEq, Eq)]
 pub(super) struct Memberships {
-    users: BTreeSet<User>,
-    groups: BTreeMap<GroupId, BTreeSet<User>>,
+    pub(super) users: BTreeSet<User>,
+    pub(super) groups: BTreeMap<GroupId, BTreeSet<User>>,
 }
 
 impl Memberships {
@@ -44,7 +44,7 @@ impl Memberships {
         self.users.contains(&Some(user))
     }
 
-    fn includes(&self, trustee: Trustee, user: User) -> bool {
+    pub(super) fn includes(&self, trustee: Trustee, user: User) -> bool {
         match trustee {
             Trustee::User(id) => user == Some(id),
             Trustee::Group(id) => self.groups.get(&id).is_some_and(|all| all.contains(&user)),
@@ -70,6 +70,14 @@ impl Memberships {
 
     pub(super) fn allows(&self, acl: &Acl<Trustee>, user: UserId, rights: u8) -> bool {
         self.rights(acl, Some(user)) & rights == rights
+    }
+
+    /// Returns each user's rights in two ACLs.
+    pub(super) fn compare<'a>(
+        &'a self,
+        acls: [&'a Acl<Trustee>; 2],
+    ) -> impl Iterator<Item = [u8; 2]> + 'a {
+        self.users.iter().map(move |user| acls.map(|acl| self.rights(acl, *user)))
     }
 
     /// Returns whether `new` gives any user one of `rights` that `old` does not.
@@ -178,7 +186,7 @@ impl Gate {
                 entries.extend(self.replace(entry, &acl.entries[..position], all));
             }
             let entries = self.cap(entries, all);
-            Arc::new(Acl { entries, protected: acl.protected, unix_owner: None })
+            Arc::new(Acl { entries, protected: acl.protected, unix_owner: acl.unix_owner.clone() })
         }))
     }
 
@@ -233,7 +241,7 @@ impl Gate {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use std::sync::Arc;
 
     use api_connectors_source::{Acl, AclEntry, Rights};
@@ -245,7 +253,7 @@ mod tests {
 
     use super::{Gate, Memberships};
 
-    fn acl() -> impl Strategy<Value = Acl<Trustee>> {
+    pub(in crate::run::permissions) fn acl() -> impl Strategy<Value = Acl<Trustee>> {
         let entry = |(id, effect, rights, scope): (u128, u8, u8, u8)| {
             let principal = match id {
                 0..4 => Trustee::User(id.into()),

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use api_connectors_source::{EntryKind, ErrorKind, Rights};
 use api_ops::meta::command::connector::ImportedAcl;
 use api_ops::meta::query::connector::TargetItem;
+use api_ops::meta::table::connector::{Direction, PathListKind};
 use api_ops::meta::table::item::ItemId;
 use api_sync_core::{Step, is_within, join, rebased, split};
 
@@ -18,6 +19,7 @@ use crate::lock;
 use crate::run::copies::original_names;
 use crate::run::error::Stop;
 use crate::run::pass::Pass;
+use crate::run::source_tree::inside;
 use crate::run::{Progress, Run};
 
 const UNLISTED: &str = "It is now closed in ScaiDrive, because it is excluded or not at the \
@@ -103,13 +105,49 @@ impl Pass<'_> {
                 continue;
             }
             // With a record, it is about to be deleted, or the plan reports why it is not.
-            if !(has_record || is_in_closed || path.is_empty() || planned.contains(path.as_str())) {
+            let is_reported = has_record || is_in_closed || self.run.planner.is_move;
+            if !(is_reported || path.is_empty() || planned.contains(path.as_str())) {
                 lock(&self.run.errors).insert(path.clone(), UNLISTED.to_owned());
             }
             acls.push((path.clone(), stored::sealed(stored::own_acl(item).unwrap_or(INHERITED))));
         }
+        if self.run.planner.is_move {
+            lock(&permissions.state).unlisted = self.list_unlisted(&closed, &spared);
+        }
         self.note_removed(removed).await?;
         Ok(acls)
+    }
+
+    /// Returns the topmost copies that are closed, or that users have taken out of their place.
+    fn list_unlisted(
+        &self,
+        closed: &BTreeSet<&str>,
+        spared: &BTreeSet<&str>,
+    ) -> Vec<(PathListKind, String)> {
+        let is_detached = |path: &&str| self.record(path).is_none() && !closed.contains(path);
+        let detached: BTreeSet<&str> = spared.iter().copied().filter(is_detached).collect();
+        let mut listed = Vec::new();
+        for (kind, paths) in [(PathListKind::Closed, closed), (PathListKind::Detached, &detached)] {
+            let topmost = paths.iter().filter(|it| it.is_empty() || !paths.contains(split(it).0));
+            listed.extend(topmost.map(|path| (kind, (*path).to_owned())));
+        }
+        listed
+    }
+
+    /// Returns whether a user of a move has renamed this copy. The source's item is copied again.
+    fn is_renamed(&self, path: &str, item: &TargetItem) -> bool {
+        self.run.planner.is_move && item.is_imported && original_names(path).is_empty()
+    }
+
+    /// Returns whether users have added or edited something in a folder.
+    fn holds_work(&self, folder: &str) -> bool {
+        let mut contents = self.snapshot.items.range(inside(folder));
+        contents.any(|(path, item)| match (self.record(path), &item.file) {
+            (Some(record), file) => {
+                file.as_ref().is_some_and(|it| record.version != Some(it.version_id))
+            }
+            (None, _) => !item.is_imported || self.is_renamed(path, item),
+        })
     }
 
     /// Returns whether this run restricts the folder from which the source has lost an item.
@@ -123,8 +161,8 @@ impl Pass<'_> {
         })
     }
 
-    /// Returns the unlisted items that users have restored or edited, and the folders that are to
-    /// return to the source with them.
+    /// Returns the unlisted items that users have restored or edited, and the folders that hold
+    /// them.
     async fn find_spared(&self, steps: &[Step]) -> Result<BTreeSet<&str>, Stop> {
         let mut spared = BTreeSet::new();
         if self.run.planner.is_merging || self.entry("").is_err() {
@@ -145,7 +183,11 @@ impl Pass<'_> {
             }
             let has_work = match (self.record(path), &item.file) {
                 (Some(record), Some(file)) => record.version != Some(file.version_id),
+                (Some(_), None) if self.run.planner.direction == Direction::Import => {
+                    self.holds_work(path)
+                }
                 (Some(_), None) => returning.contains(path.as_str()),
+                (None, _) if self.is_renamed(path, item) => true,
                 (None, _) => {
                     unrecorded.extend(item.is_imported.then_some((path.as_str(), item.id)));
                     false

@@ -116,7 +116,12 @@ impl Run {
         if theirs.unix_owner.is_none() && gate.stops_a_reader(&acl, users) {
             lock(&permissions.state).note_narrowed(path);
         }
-        Ok(Some(gate.limit(acl, users)))
+        let own = (self.planner.is_move && is_unix_item).then(|| acl.clone());
+        let limited = gate.limit(acl, users);
+        if let Some(own) = own {
+            permissions.note_by_user(path, [&own, &limited], users);
+        }
+        Ok(Some(limited))
     }
 
     /// Returns a folder's own ACL for our users, or `None` if it is unknown.

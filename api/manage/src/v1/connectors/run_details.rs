@@ -33,6 +33,9 @@ fn present(list: PathList) -> Option<ConnectorPathList> {
         PathListKind::Skipped(SkipReason::Pattern) => ConnectorListType::SkipPattern,
         PathListKind::Unmapped => ConnectorListType::Unmapped,
         PathListKind::Narrowed => ConnectorListType::Narrowed,
+        PathListKind::Closed => ConnectorListType::Closed,
+        PathListKind::Detached => ConnectorListType::Detached,
+        PathListKind::ByUser => ConnectorListType::ByUser,
         PathListKind::HeldDigest => return None,
     };
     Some(ConnectorPathList { kind, total: list.total, entries: list.paths })

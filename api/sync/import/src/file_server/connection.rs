@@ -31,7 +31,7 @@ pub(super) struct Connection<'a> {
 }
 
 pub(super) fn needs_password() -> Failure {
-    Failure::usage("the first pass needs the password of the account on the file server")
+    Failure::usage("a first pass, or a dry run with new options, needs the account's password")
         .hint("add --password-stdin, and give it on standard input")
 }
 
@@ -41,9 +41,9 @@ fn is_gone(error: &CallError) -> bool {
 
 /// Returns the settings that each pass takes from its command.
 fn settings(job: &Job<'_>) -> Value {
-    let user = &job.wanted.user;
+    let user = &job.settings.user;
     let (domain, user) = user.split_once('\\').map_or((None, &**user), |it| (Some(it.0), it.1));
-    let own = job.wanted.excluded.iter().map(String::as_str);
+    let own = job.settings.excluded.iter().map(String::as_str);
     let patterns: Vec<&str> = own.chain(system_patterns().map(|it| it as &str)).collect();
     let mut settings =
         json!({"username": user, "domain": domain, "exclude_patterns": {"patterns": patterns}});
@@ -130,11 +130,16 @@ impl<'a> Connection<'a> {
     pub(super) async fn configure(&self, job: &Job<'_>) -> Result<(), Failure> {
         let client = &self.pass.engine.client;
         client.tell(Call::patch(&[CONNECTORS, &self.id]).json(&settings(job))?).await?;
-        if let Some(table) = &job.accounts {
+        if let Some(table) = &job.settings.accounts {
             let table = Payload::Whole(table.clone().into(), "text/csv".to_owned());
             client.tell(self.mappings(Call::put).payload(table)).await?;
         }
         Ok(())
+    }
+
+    pub(super) async fn mark_as_move(&self) -> Result<(), Failure> {
+        let call = Call::put(&["admin", "import", "connectors", &self.id]);
+        Ok(self.pass.engine.client.tell(call).await?)
     }
 
     pub(super) fn mappings(&self, method: fn(&[&str]) -> Call) -> Call {

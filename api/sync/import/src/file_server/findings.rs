@@ -11,7 +11,7 @@ use api_types::v1::connectors::{
 
 use super::connection::Connection;
 use crate::export::omissions::system_reason;
-use crate::findings::FindingKind::{AccessLost, Conflict, Failed, LeftBehind, Note};
+use crate::findings::FindingKind::{AccessLost, Changed, Conflict, Failed, LeftBehind, Note};
 use crate::findings::{Finding, FindingKind};
 use crate::{Pass, disk, report};
 
@@ -24,6 +24,13 @@ const NARROWED: &str = "Its permissions let a user read who may not traverse a f
     them \"Traverse folder\" on the folders above, for \"This folder only\".";
 const HELD: &str = "It is gone at the source, with so much else that it was not deleted, but \
     closed. To carry these deletions, add --allow-deletions.";
+const CLOSED: &str = "An earlier pass has copied it, but it is excluded or not at the source now. \
+    It stays, open only to administrators. After the last pass, delete it, or open it with: \
+    scaidrive acl remove PATH everyone --deny";
+const DETACHED: &str = "A user has renamed, moved or restored it in ScaiDrive. It stays with its \
+    last permissions, beside a new copy of what the source has. Delete the one that is not needed.";
+const BY_USER: &str = "Its permissions name single users, because only some members of its Unix \
+    group could reach it. Users who leave these groups lose it, but new members do not get it.";
 
 fn shown(pass: &Pass, path: &str) -> String {
     if path.is_empty() { pass.header.name.clone() } else { path.to_owned() }
@@ -53,7 +60,9 @@ pub(super) async fn report(
         );
         pass.report(Conflict, shown(pass, ""), detail);
     }
-    details.lists.iter().for_each(|list| report_list(pass, list));
+    // These have a finding already.
+    let known = held.into_iter().chain(run.errors.iter().map(|error| &error.path)).collect();
+    details.lists.iter().for_each(|list| report_list(pass, list, &known));
     let detail = format!(
         "The file server has {} files to import, besides {} files and folders that stay behind.",
         run.found, details.skipped
@@ -67,17 +76,21 @@ pub(super) async fn report(
     Ok(table.principals)
 }
 
-fn report_list(pass: &Pass, list: &ConnectorPathList) {
+fn report_list(pass: &Pass, list: &ConnectorPathList, known: &BTreeSet<&String>) {
     let (kind, detail) = match list.kind {
         ConnectorListType::HeldInShare => (Conflict, HELD),
         ConnectorListType::Narrowed => (AccessLost, NARROWED),
+        ConnectorListType::Closed => (AccessLost, CLOSED),
+        ConnectorListType::Detached => (Changed, DETACHED),
+        ConnectorListType::ByUser => (Changed, BY_USER),
         ConnectorListType::SkipHidden
         | ConnectorListType::SkipSystem
         | ConnectorListType::SkipFileType
         | ConnectorListType::SkipPattern => (LeftBehind, "it is excluded"),
         _ => return,
     };
-    for path in &list.entries {
+    let is_new = |path: &&String| list.kind != ConnectorListType::Closed || !known.contains(path);
+    for path in list.entries.iter().filter(is_new) {
         let name = path.rsplit('/').next().unwrap_or_default();
         let reason = system_reason(name).or_else(|| system_reason(&format!("{name}/")));
         pass.report(

@@ -3,7 +3,7 @@
 //! Windows and Samba name a home folder after its account. So a folder is a user's home if it has
 //! their account's name, and they can write it and read all that is in it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api_sync_engine::Failure;
 use api_types::v1::access::AccessReportQuery;
@@ -117,8 +117,11 @@ async fn examine(
         format!("The last pass moves it into the personal share of {}.", user.email),
     );
     if !others.is_empty() {
-        let detail =
-            format!("As a personal share, it is no longer open to: {}.", others.join(", "));
+        let detail = format!(
+            "As a personal share, it is no longer open to: {}. An item in it that has entries of \
+             its own keeps them.",
+            others.join(", ")
+        );
         pass.report(AccessLost, path, detail);
     }
     let (folder_id, path) = (folder.id.clone(), path.to_owned());
@@ -128,27 +131,39 @@ async fn examine(
 /// Returns an item in a folder that a user may not read. As its owner, they could open it.
 async fn find_closed(pass: &Pass, folder: &Folder, user: &str) -> Result<Option<String>, Failure> {
     let mut query = AccessReportQuery { cursor: None, limit: Some(PAGE_MAX), format: None };
-    let inside = format!("{}/", folder.path);
+    let (client, inside) = (&pass.engine.client, format!("{}/", folder.path));
+    // The report has each item where the user's access changes.
+    let (mut open, mut passing_nothing) = (BTreeSet::new(), Vec::new());
     loop {
-        let page = pass.engine.client.user_access(user, &query).await?;
+        let page = client.user_access(user, &query).await?;
         for entry in page.entries {
-            let (place, access) = (&entry.place, &entry.access);
-            let is_file = place.resource_type == Some(ResourceType::File);
-            let is_open = access.permissions.contains(&PermissionName::Read)
-                && (is_file || access.contents_permissions.contains(&PermissionName::Read));
-            if let Some(path) = format!("{}/", place.path).strip_prefix(&inside)
-                && place.share_id.as_ref() == Some(&folder.share_id)
-                && !is_open
+            let (place, access) = (entry.place, entry.access);
+            let path = format!("{}/", place.path).strip_prefix(&inside).map(str::to_owned);
+            let is_here = place.share_id.as_ref() == Some(&folder.share_id);
+            let Some((path, id)) = path.filter(|_| is_here).zip(place.resource_id) else {
+                continue;
+            };
+            if !access.permissions.contains(&PermissionName::Read) {
+                return Ok(Some(path.trim_end_matches('/').to_owned()));
+            } else if place.resource_type != Some(ResourceType::File)
+                && !access.contents_permissions.contains(&PermissionName::Read)
             {
-                let path = path.trim_end_matches('/');
-                return Ok(Some(if path.is_empty() { "everything" } else { path }.to_owned()));
+                passing_nothing.push((path, id.clone()));
             }
+            open.insert(id);
         }
         query.cursor = page.next_cursor;
         if query.cursor.is_none() {
-            return Ok(None);
+            break;
         }
     }
+    for (path, id) in passing_nothing {
+        let items = client.all_children(&folder.share_id, &id).await?;
+        if let Some(item) = items.iter().find(|item| !open.contains(item.id())) {
+            return Ok(Some(format!("{path}{}", item.name())));
+        }
+    }
+    Ok(None)
 }
 
 impl Home {

@@ -9,6 +9,7 @@ mod connection;
 mod ending;
 mod findings;
 mod homes;
+mod settings;
 
 use std::path::PathBuf;
 
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use self::address::Address;
 use self::connection::Connection;
 use self::homes::Home;
+use self::settings::Settings;
 use crate::findings::FindingKind::{Failed, Note};
 use crate::manifest::{ContentSource, Header, VERSION};
 use crate::people::shares;
@@ -30,7 +32,6 @@ use crate::{Options, Pass};
 /// The journal's table with the one [`Move`], and the share's id in the journal.
 const TABLE: &str = "file_server";
 const SHARE: &str = "share";
-const ACCOUNTS_BYTES_MAX: usize = 8 << 20;
 
 /// What the command says about the file server.
 pub struct FileServer {
@@ -46,6 +47,8 @@ pub struct FileServer {
     pub homes: Option<String>,
     /// A connector's patterns.
     pub excluded: Vec<String>,
+    /// Patterns of earlier passes that no longer apply.
+    pub included: Vec<String>,
     /// A connector's mapping table.
     pub accounts: Option<PathBuf>,
     pub is_last: bool,
@@ -56,6 +59,8 @@ pub struct FileServer {
 struct Move {
     /// The connector of the last pass.
     connector_id: Option<String>,
+    /// Those that the connector has.
+    settings: Settings,
     /// Set when the last pass has decided to end the connection.
     ending: Option<Ending>,
     is_done: bool,
@@ -80,8 +85,7 @@ impl Move {
 struct Job<'a> {
     address: Address,
     wanted: FileServer,
-    /// As CSV.
-    accounts: Option<Vec<u8>>,
+    settings: Settings,
     on_notice: &'a dyn Fn(&str),
 }
 
@@ -94,7 +98,7 @@ pub fn run<'a>(
 ) -> LocalBoxFuture<'a, Result<Summary, Failure>> {
     Box::pin(async move {
         let address = Address::parse(&wanted.address)?;
-        let accounts = wanted.accounts.as_ref().map(|it| read_accounts(engine, it)).transpose()?;
+        let settings = Settings::of(engine, &wanted)?;
         let header = Header {
             version: VERSION,
             source: address.id(),
@@ -104,18 +108,8 @@ pub fn run<'a>(
             content: ContentSource::Directory { root: PathBuf::from(".") },
             id_space: None,
         };
-        session::run(engine, (options, header), Job { address, wanted, accounts, on_notice }).await
+        session::run(engine, (options, header), Job { address, wanted, settings, on_notice }).await
     })
-}
-
-fn read_accounts(engine: &Engine, path: &std::path::Path) -> Result<Vec<u8>, Failure> {
-    let bytes = engine.host.read_small(path, ACCOUNTS_BYTES_MAX);
-    let bytes = bytes.map_err(|error| Failure::file("reading", path, &error))?;
-    let bytes = bytes.ok_or("it is larger than 8 MiB");
-    let is_heading = |cell: &str| matches!(&*cell.trim().to_lowercase(), "target" | "ziel");
-    let table =
-        bytes.and_then(|bytes| Ok(crate::workbook::as_csv(&bytes, is_heading)?.into_owned()));
-    table.map_err(|problem| Failure::usage(format!("cannot use {}: {problem}", path.display())))
 }
 
 fn read_move(pass: &Pass) -> Result<Move, Failure> {
@@ -134,6 +128,7 @@ impl Work for Job<'_> {
         } else if state.connector_id.is_none() && self.wanted.password.is_none() {
             return Err(connection::needs_password());
         }
+        self.settings.complete(&state.settings, &self.wanted.included);
         pass.is_complete = true;
         Ok(())
     }
@@ -159,20 +154,27 @@ impl Work for Job<'_> {
 
 impl Job<'_> {
     async fn try_out(&self, pass: &Pass, state: &Move) -> Result<(), Failure> {
-        let earlier = Connection::find(pass, state.connector_id.as_deref()).await?;
+        // A dry run must not change the connector of the real passes.
+        let earlier = state.connector_id.as_deref().filter(|_| state.settings == self.settings);
+        let earlier = Connection::find(pass, earlier).await?;
+        if earlier.is_none() && state.connector_id.is_some() {
+            pass.report(Note, "", "A dry run with new options counts all files as new.");
+        }
         let connection = match &earlier {
             Some(connection) => connection.clone(),
             None => Connection::create_temporary(pass, self).await?,
         };
         let tried = async {
-            connection.configure(self).await?;
+            if earlier.is_none() {
+                connection.configure(self).await?;
+            }
             findings::report(&connection, &connection.run(self).await?).await.map(drop)
         };
         let tried = Box::pin(tried).await;
         if earlier.is_none() {
             connection.delete().await?;
         }
-        if self.wanted.homes.is_some() {
+        if self.settings.homes.is_some() {
             pass.report(Note, "", "A real pass names the user of each home folder.");
         }
         tried
@@ -187,9 +189,12 @@ impl Job<'_> {
         state.connector_id = Some(connection.id.clone());
         state.save(pass).await?;
         connection.configure(self).await?;
+        connection.mark_as_move().await?;
+        state.settings = self.settings.clone();
+        state.save(pass).await?;
         let principals = findings::report(&connection, &connection.run(self).await?).await?;
         let folder = connection.folder(share).await?;
-        let homes = match &self.wanted.homes {
+        let homes = match &self.settings.homes {
             Some(path) => homes::find(pass, (&folder, path), &principals).await?,
             None => Vec::new(),
         };

@@ -47,8 +47,9 @@ async fn run_pass(cli: &Cli, arguments: RunArguments) -> Result<(), Failure> {
 async fn run_file_server(cli: &Cli, arguments: FileServerArguments) -> Result<(), Failure> {
     let FileServerArguments { address, user, share, homes, accounts, pass, .. } = arguments;
     let password = arguments.password_stdin.then(read_password).transpose()?;
-    let (excluded, is_last) = (arguments.exclude, arguments.last);
-    let wanted = FileServer { address, user, password, share, homes, excluded, accounts, is_last };
+    let (excluded, included, is_last) = (arguments.exclude, arguments.include, arguments.last);
+    let wanted =
+        FileServer { address, user, password, share, homes, excluded, included, accounts, is_last };
     let (engine, on_notice) = (cli.engine(cli.client()?), |text: &str| cli.output.message(text));
     let summary = file_server::run(&engine, options(cli, pass)?, wanted, &on_notice).await;
     engine.progress.finish_and_clear();

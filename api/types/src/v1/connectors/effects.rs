@@ -34,7 +34,9 @@ pub struct ConnectorSummary {
 
 /// What a run does with the entries of a list. `held_` marks deletions that wait for a decision,
 /// and `skip_` names the rule that leaves a path out. `unmapped` lists users and groups.
-/// `narrowed` lists items that lose a reader who may not traverse a folder on the way.
+/// `narrowed` lists items that lose a reader who may not traverse a folder on the way. In a move,
+/// `closed` lists copies that the source does not list, `detached` those that users have renamed,
+/// and `by_user` items whose ACL names users in place of a Unix group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -57,6 +59,9 @@ pub enum ConnectorListType {
     #[serde(skip_deserializing)]
     Unknown,
     Narrowed,
+    Closed,
+    Detached,
+    ByUser,
 }
 
 /// The paths that a run treats in one way.

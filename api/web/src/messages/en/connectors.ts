@@ -159,6 +159,9 @@ export const connectorsText = {
     skip_pattern: 'Skip: matches “Leave out”',
     unmapped: 'Users and groups that are not mapped',
     narrowed: 'Fewer readers, because a folder on the way is closed',
+    closed: 'Closed, because they are excluded or not at the source',
+    detached: 'Renamed or moved in ScaiDrive',
+    by_user: 'Permissions name users in place of a group',
   },
 
   mappings: 'Identity mappings',

@@ -180,6 +180,9 @@ export const connectorsText = {
     skip_pattern: 'Omitir: coincide con «Excluir»',
     unmapped: 'Usuarios y grupos sin asignar',
     narrowed: 'Menos lectores, porque una carpeta superior está cerrada',
+    closed: 'Cerrados, porque están excluidos o no están en el origen',
+    detached: 'Renombrados o movidos en ScaiDrive',
+    by_user: 'Los permisos nombran usuarios en lugar de un grupo',
   },
 
   mappings: 'Asignación de identidades',

@@ -175,6 +175,9 @@ export const connectorsText = {
     skip_pattern: 'Ignorer\u00a0: correspond à «\u00a0Exclure\u00a0»',
     unmapped: 'Utilisateurs et groupes non associés',
     narrowed: 'Moins de lecteurs, car un dossier parent est fermé',
+    closed: 'Fermés, car exclus ou absents de la source',
+    detached: 'Renommés ou déplacés dans ScaiDrive',
+    by_user: 'Les autorisations nomment des utilisateurs au lieu d’un groupe',
   },
 
   mappings: 'Correspondances d’identités',

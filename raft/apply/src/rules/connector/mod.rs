@@ -78,6 +78,12 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &ConnectorCommand) -> Result<Comma
                 table::delete::<RestrictedSources>(txn.tables, &key)?;
             }
         }
+        ConnectorCommand::SetMoveBonds { run, user, bonds } => {
+            runs::held(txn, *run)?;
+            if table::has::<Users>(txn.reader(), &(run.tenant, *user))? {
+                permission::bonds::replace(txn, (run.tenant, *user), bonds)?;
+            }
+        }
         ConnectorCommand::DeleteStaleRecords { limit } => {
             return Ok(CommandOutput::Processed(delete_stale_records(txn, *limit)?));
         }
@@ -273,6 +279,15 @@ pub(super) fn set_paused(txn: &mut Txn<'_>, id: ConnectorId, is_paused: bool) ->
     table::put::<ConnectorStates>(txn.tables, &key, &state)?;
     let action = if is_paused { "connector.paused" } else { "connector.resumed" };
     record(txn, key, action, vec![("name", row.name)])
+}
+
+pub(super) fn mark_move(txn: &mut Txn<'_>, id: ConnectorId) -> Result<(), Abort> {
+    let (key, row, _) = administered(txn, id)?;
+    if table::has::<table::import::MovingConnectors>(txn.reader(), &key)? {
+        return Ok(());
+    }
+    table::put::<table::import::MovingConnectors>(txn.tables, &key, &())?;
+    record(txn, key, "connector.updated", vec![("name", row.name), ("is_move", true.to_string())])
 }
 
 fn set_mappings(

@@ -71,6 +71,7 @@ pub(super) fn run(txn: &mut Txn<'_>, command: &ImportCommand) -> Result<CommandO
         ImportCommand::SetGroupBonds { user, bonds } => permission::bonds::set(txn, *user, bonds)?,
         ImportCommand::RaiseAcl { folder } => permission::imported_access::raise(txn, *folder)?,
         ImportCommand::WriteJournal { id, writer, step } => journal::write(txn, *id, writer, step)?,
+        ImportCommand::MarkMove { connector } => super::connector::mark_move(txn, *connector)?,
         ImportCommand::DeleteJournal { id } => {
             return journal::delete(txn, *id).map(CommandOutput::Processed);
         }

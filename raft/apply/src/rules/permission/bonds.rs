@@ -1,6 +1,8 @@
 //! Ends a user's own permissions when they leave a group. Another system's rule can give one member
 //! more than the others, and an ACL entry cannot say "Ann, while she is in this group".
 
+use std::collections::BTreeSet;
+
 use node_base::{GroupId, TenantId, UserId};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Invalid, Refusal};
@@ -21,12 +23,22 @@ const GROUPS_MAX: u64 = 100;
 
 pub(crate) fn set(txn: &mut Txn<'_>, user: UserId, wanted: &[GroupBond]) -> Result<(), Abort> {
     named_user(txn, "user_id", user)?;
-    field::within("bonds", wanted.len() as u64, 0, BONDS_MAX as u64)?;
     let key = (txn.author()?.0, user);
+    replace(txn, key, wanted)
+}
+
+/// Replaces a user's bonds on the targets of `wanted`. Each of a target's bonds must hold.
+pub(crate) fn replace(
+    txn: &mut Txn<'_>,
+    key: (TenantId, UserId),
+    wanted: &[GroupBond],
+) -> Result<(), Abort> {
+    field::within("bonds", wanted.len() as u64, 0, BONDS_MAX as u64)?;
     let mut bonds = table::get::<GroupBonds>(txn.reader(), &key)?.unwrap_or_default();
+    let targets: BTreeSet<Target> = wanted.iter().map(|bond| bond.target).collect();
+    bonds.retain(|old| !targets.contains(&old.target));
     for bond in wanted {
         field::within("group_ids", bond.groups.len() as u64, 0, GROUPS_MAX)?;
-        bonds.retain(|old| old.target != bond.target);
         bonds.extend((!bond.groups.is_empty()).then(|| bond.clone()));
     }
     if bonds.len() > BONDS_MAX {
