@@ -243,7 +243,8 @@ fn a_file_server_moves_in_with_its_permissions_and_homes() {
     site.pass(client, None, &[], 2);
     site.pass(client, Some("wrong"), &[], 1);
     let report = site.pass(client, password, &["--dry-run"], 1);
-    assert_reported(&report, &["left_behind,.recycle,", "left_behind,$RECYCLE.BIN,", "failed,d5,"]);
+    assert_reported(&report, &["left_behind,.recycle,", "left_behind,$RECYCLE.BIN,"]);
+    assert!(report.lines().any(|it| it.starts_with("failed,d") && it.contains(UNKNOWN)));
     assert!(fs::read_to_string(client.path("out/unmapped.csv")).unwrap().contains(UNKNOWN));
     assert!(site.share("data").is_none() && site.admin.get(SMB)["total"] == 0);
 
