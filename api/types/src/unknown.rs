@@ -35,6 +35,7 @@ declare_fallbacks! {
     v1::access::AccessReasonType => Entry,
     v1::accounts::GuestSignInStatus => AskAdministrator,
     v1::accounts::ImportRowResult => Failed,
+    v1::accounts::WelcomeStatus => Unknown,
     v1::admin::ProvisioningSource => Manual,
     v1::admin::TenantStatus => Suspended,
     v1::admin::UserStatus => Suspended,

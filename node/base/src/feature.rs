@@ -343,3 +343,9 @@ pub const COMPLETE_IMPORTS: u32 = 7;
 pub const ACCOUNT_MERGES: u32 = 7;
 /// A directory's users can sign in with their user names.
 pub const DIRECTORY_LOGINS: u32 = 7;
+/// A deletion that a legal hold or a retention policy refuses is audited.
+pub const AUDITED_REFUSALS: u32 = 7;
+/// The audit log and the account record whether a welcome mail was delivered.
+pub const WELCOME_RESULTS: u32 = 7;
+/// The shares of a deleted group pass to an administrator, and keep the group's limit.
+pub const GROUP_SUCCESSION: u32 = 7;

@@ -48,7 +48,7 @@ async fn read(state: &ApiState, call: &Call, id: LinkId) -> Result<Tagged<Json<L
         Ok(Box::new((table::etag::<Links>(&link.state.link)?, link)))
     });
     let (mark, link) = *found.await?;
-    Ok(Tagged(mark, Json(present::link::link(&state.public_url, link))))
+    Ok(Tagged(mark, Json(present::link::link(&state.link_base().await?, link))))
 }
 
 /// Create an external link
@@ -104,7 +104,8 @@ async fn list_links(
     let page =
         state.ops.query(&call, move |tables, viewer| query::list(tables, viewer, filter, page));
     let page = page.await?;
-    let links = page.items.into_iter().map(|link| present::link::link(&state.public_url, link));
+    let base = state.link_base().await?;
+    let links = page.items.into_iter().map(|link| present::link::link(&base, link));
     Ok(Json(LinkList { links: links.collect(), total: page.total }))
 }
 

@@ -26,7 +26,7 @@ use raft_schema::tables::TableError;
 use raft_schema::{staging, table};
 
 use super::{create, fail, finish, nested, note_success, stage, token, walk};
-use crate::rules::compliance::guard;
+use crate::rules::compliance::{guard, refused};
 use crate::rules::item::subtree::{Descendants, needs_walk};
 use crate::rules::item::{self, Transfer, copy, purge, relocate, trash};
 use crate::rules::permission::item_owner;
@@ -246,11 +246,12 @@ pub(super) fn advance(txn: &mut Txn<'_>, id: JobId, job: &mut Job, rows: u32) ->
         return clean(txn, (id, job), state, &from, rows as usize);
     }
     let caller = Caller::User(state.caller.clone());
-    let mut progress = job.progress;
+    let (mut progress, mut protected) = (job.progress, None);
     let outcome = txn.attempt(|txn| {
         let (tables, mut context) = nested::split(txn);
         context.caller = &caller;
-        context.run(tables, |txn| work(txn, id, &mut state, &mut progress, rows as usize))
+        let position = (&mut progress, &mut protected);
+        context.run(tables, |txn| work(txn, id, &mut state, position, rows as usize))
     })?;
     match outcome {
         Ok(Outcome::Continue) => {
@@ -273,6 +274,9 @@ pub(super) fn advance(txn: &mut Txn<'_>, id: JobId, job: &mut Job, rows: u32) ->
             finish(txn, id, job, JobState::Succeeded)?;
         }
         Err(refusal) => {
+            let (top, (tables, mut context)) = (state.operation.item(), nested::split(txn));
+            context.caller = &caller;
+            context.run(tables, |txn| refused::audit_job_refusal(txn, top, protected, &refusal))?;
             // Another job's lock is temporary.
             let is_retryable = refusal == Refusal::Locked;
             fail(txn, id, job, JobFailure::Refused(refusal), is_retryable)?;
@@ -285,7 +289,7 @@ fn work(
     txn: &mut Txn<'_>,
     id: JobId,
     state: &mut SubtreeJob,
-    progress: &mut Progress,
+    (progress, protected): (&mut Progress, &mut Option<ItemId>),
     rows: usize,
 ) -> Result<Outcome, Abort> {
     token::admit(txn, id, &state.caller)?;
@@ -305,7 +309,7 @@ fn work(
     }
     match (&mut state.phase, &plan) {
         (Phase::Check { walk, items }, _) if !walk.is_empty() => {
-            *items += check(txn, &plan, walk, rows)?;
+            *items += check(txn, &plan, (walk, protected), rows)?;
         }
         (Phase::Check { items, .. }, Plan::InPlace(..) | Plan::Purge(_)) => {
             progress.total = Some(*items);
@@ -352,7 +356,13 @@ fn work(
 }
 
 /// Checks the caller's permissions on the next `rows` descendants, and returns how many there were.
-fn check(txn: &Txn<'_>, plan: &Plan, walk: &mut Vec<Frame>, rows: usize) -> Result<u64, Abort> {
+/// After a refusal by a hold or policy, `protected` has the item that caused it.
+fn check(
+    txn: &Txn<'_>,
+    plan: &Plan,
+    (walk, protected): (&mut Vec<Frame>, &mut Option<ItemId>),
+    rows: usize,
+) -> Result<u64, Abort> {
     let tables = txn.reader();
     let viewer = txn.viewer()?.with_old_trash();
     let share = plan.source().share_id;
@@ -369,6 +379,7 @@ fn check(txn: &Txn<'_>, plan: &Plan, walk: &mut Vec<Frame>, rows: usize) -> Resu
         if let (Plan::Purge(_), Some(coverage)) = (plan, &mut coverage)
             && let Some(refusal) = guard::file_protection(txn, coverage, id, &item)?
         {
+            *protected = Some(id);
             return Err(refusal.into());
         }
         walk::descend(walk, id, None);

@@ -167,7 +167,12 @@ pub(crate) fn transfer_share(
     row.owner = new_owner;
     (row.revision, row.modified_at) = (txn.index, txn.now);
     table::put::<Shares>(txn.tables, &(tenant, id), &row)?;
-    let (added_by, added_at) = (txn.author()?.1, txn.now);
+    // A node transfers the shares of a group that a provider has deleted.
+    let added_by = match (txn.author(), new_owner) {
+        (Ok((_, user)), _) | (Err(_), Principal::User(user)) => user,
+        (Err(refusal), Principal::Group(_)) => return Err(refusal.into()),
+    };
+    let added_at = txn.now;
     let member = |role| Member { role, expires_at: None, added_by, added_at };
     if principal_exists(txn.reader(), tenant, old)? {
         share::put_member(txn, tenant, id, old, &member(Role::Admin))?;
