@@ -1,8 +1,9 @@
-//! The operations on comments that take several steps: waiting for a change, and erasure.
+//! The operations on comments that take several steps: mentions by name, waiting for a change, and
+//! erasure.
 
 use node_base::{Duration, FileId, UserId};
-use raft_meta::command::comment::EraseComments;
-use raft_meta::query::comment::{self, records};
+use raft_meta::command::comment::{CommentContent, EraseComments};
+use raft_meta::query::comment::{self, records, typed_names};
 use raft_meta::query::topic;
 
 use crate::call::{Call, Ops};
@@ -20,6 +21,34 @@ impl Ops {
 }
 
 impl CommentOps<'_> {
+    /// Adds the readers whose names follow an `@` in the text to the mentions. Returns the names
+    /// that reach no one.
+    ///
+    /// # Errors
+    /// If the cluster is unavailable. A refusal is left to the command that writes the comment.
+    pub async fn mention_typed_names(
+        self,
+        call: &Call,
+        file: FileId,
+        content: &mut CommentContent,
+    ) -> Result<Vec<String>, OpError> {
+        if !content.text.contains('@') {
+            return Ok(Vec::new());
+        }
+        let CommentContent { text, mentions } = content.clone();
+        let search = self.ops.query(call, move |tables, viewer| {
+            typed_names::resolve(tables, viewer, file, (&text, &mentions))
+        });
+        match search.await {
+            Ok(typed) => {
+                content.mentions.extend(typed.users);
+                Ok(typed.missed)
+            }
+            Err(OpError::Refused(_)) => Ok(Vec::new()),
+            Err(error) => Err(error),
+        }
+    }
+
     /// Waits at most `wait` while a file's comments have the revision `known`.
     ///
     /// # Errors

@@ -185,3 +185,24 @@ fn a_page_can_hide_resolved_threads_and_find_a_comment() {
         }
     });
 }
+
+#[test]
+fn a_typed_name_mentions_its_reader_and_any_other_is_reported() {
+    run(|fixture| async move {
+        let (desk, file) = scene(fixture).await;
+        let list = format!("{file}/comments");
+        let early = desk.post(&list, json!({"text": "@bob?"})).await.expect(201).json();
+        assert_eq!(early["not_notified"], json!(["bob"]));
+        admit_bob(&desk).await;
+        for (typed, mentioned, missed) in [
+            ("Ask @Bob, or (@bob).", 1, json!([])),
+            ("@bob's figures, @bob@example.com", 1, json!([])),
+            ("@bobby and @bob-eve", 0, json!(["bobby", "bob-eve"])),
+            ("Write to eve@bob @10:30, or @ noon", 0, json!([])),
+        ] {
+            let written = desk.post(&list, json!({"text": typed})).await.expect(201).json();
+            let mentions = written["comment"]["mentions"].as_array().unwrap().len();
+            assert_eq!((mentions, &written["not_notified"]), (mentioned, &missed), "{typed}");
+        }
+    });
+}

@@ -55,5 +55,5 @@ fn an_export_has_the_earlier_comments_and_attributes_of_held_files() {
     assert_eq!(admin.words("comment erase ann@example.org --yes")["deleted"], 1);
 
     let added = ann.cli.run(&["comment", "add", "Team:/plan", "@unknown@example.org"]);
-    assert!(added.errors.contains("cannot see this thread\n"), "{}", added.errors);
+    assert!(added.errors.contains("cannot see this thread, or that"), "{}", added.errors);
 }

@@ -10,7 +10,8 @@ use api_types::Time;
 use api_types::v1::antivirus::InfectedNotice;
 use api_types::v1::connectors::KeptBackReason;
 use api_types::v1::notices::{
-    DetailedNotice, Follow, Notice, NoticeCategory, NoticeChange, NoticePreferences, NoticeType,
+    DeclinedRequest, DetailedNotice, Follow, HandoverNotice, Notice, NoticeCategory, NoticeChange,
+    NoticePreferences, NoticeType,
 };
 
 use super::change::{change_type, resource};
@@ -29,15 +30,13 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
     let (resource_type, resource_id) = resource(view.target);
     let (mut end, mut comment_id, mut has_more_changes) = (None, None, false);
     let (mut address, mut kept_back, mut infected) = (None, None, None);
-    let is_link_disabled = matches!(view.kind, NoticeKind::LinkDisabled { .. });
-    let is_unchecked = view.kind == NoticeKind::UncheckedFiles;
-    let notice_type = match view.kind {
+    let notice_type = match view.kind.clone() {
         NoticeKind::Shared { expires_at, .. } => {
             end = expires_at.map(Time);
             NoticeType::Shared
         }
         NoticeKind::AccessRequested { .. } => NoticeType::AccessRequested,
-        NoticeKind::AccessDeclined => NoticeType::AccessDeclined,
+        NoticeKind::AccessDeclined | NoticeKind::Declined { .. } => NoticeType::AccessDeclined,
         NoticeKind::Mentioned { comment } => {
             comment_id = Some(comment.to_string());
             NoticeType::Mentioned
@@ -54,7 +53,7 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
             address = Some(to);
             NoticeType::Undelivered
         }
-        NoticeKind::Changed { has_more, .. } => {
+        NoticeKind::Changed { has_more, .. } | NoticeKind::Conflict { has_more, .. } => {
             has_more_changes = has_more;
             NoticeType::Changed
         }
@@ -63,6 +62,7 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
             NoticeType::Changed
         }
         NoticeKind::Undone { .. }
+        | NoticeKind::HandedOver { .. }
         | NoticeKind::LinkDisabled { .. }
         | NoticeKind::UncheckedFiles => NoticeType::Changed,
         NoticeKind::KeptBack { reason, has_more, .. } => {
@@ -94,8 +94,27 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
     };
     let mut detailed = DetailedNotice::new(notice, kept_back.map(kept_back_reason));
     detailed.infected = infected;
-    (detailed.is_link_disabled, detailed.has_unchecked_files) = (is_link_disabled, is_unchecked);
+    add_details(&mut detailed, view.kind);
     detailed
+}
+
+fn add_details(entry: &mut DetailedNotice, kind: NoticeKind) {
+    match kind {
+        NoticeKind::LinkDisabled { .. } => entry.is_link_disabled = true,
+        NoticeKind::UncheckedFiles => entry.has_unchecked_files = true,
+        NoticeKind::Conflict { conflict, .. } => entry.conflict_id = Some(conflict.to_string()),
+        NoticeKind::HandedOver { counts, .. } => {
+            let handover = entry.handover.insert(HandoverNotice::default());
+            handover.shares = counts.shares;
+            handover.folders = counts.folders;
+            handover.files = counts.files;
+            handover.links = counts.links;
+        }
+        NoticeKind::Declined { requested_at, message } => {
+            entry.request = Some(DeclinedRequest::new(Time(requested_at), message));
+        }
+        _ => {}
+    }
 }
 
 fn change(view: ChangeView) -> NoticeChange {

@@ -105,9 +105,11 @@ async fn add_comment(
 ) -> Result<Created<WrittenComment>, ApiError> {
     let file = path_id(&id, ResourceKind::File)?;
     let reply_to = new.reply_to.as_deref().map(|id| extract::id("body", "reply_to", id));
-    let (reply_to, content) = (reply_to.transpose()?, content(&new.text, &new.mentions)?);
+    let (reply_to, mut content) = (reply_to.transpose()?, content(&new.text, &new.mentions)?);
+    let missed = state.ops.comments().mention_typed_names(&call, file, &mut content).await?;
     let written = state.ops.propose(&call, AddComment { file, reply_to, content }).await;
-    Ok(Created(present_written(file, written.map_err(|error| explain(&state, error))?, new.text)))
+    let written = written.map_err(|error| explain(&state, error))?;
+    Ok(Created(present_written(file, written, new.text, missed)))
 }
 
 /// Edit a comment
@@ -121,12 +123,13 @@ async fn edit_comment(
     Path(path): Path<(String, String)>,
     AuthenticatedJson(call, new): AuthenticatedJson<UpdateComment>,
 ) -> Result<Json<WrittenComment>, ApiError> {
-    let ((file, id), content) = (ids(&path)?, content(&new.text, &new.mentions)?);
+    let ((file, id), mut content) = (ids(&path)?, content(&new.text, &new.mentions)?);
+    let missed = state.ops.comments().mention_typed_names(&call, file, &mut content).await?;
     let written = state.ops.propose(&call, EditComment { file, id, content }).await;
     let advice = "Only its author can edit a comment. Write a reply instead.";
     let written =
         written.map_err(|error| explain(&state, error).reword(ErrorCode::OwnerOnly, advice))?;
-    Ok(Json(present_written(file, written, new.text)))
+    Ok(Json(present_written(file, written, new.text, missed)))
 }
 
 /// Delete a comment
@@ -262,10 +265,15 @@ fn explain(state: &ApiState, error: OpError) -> ApiError {
     error
 }
 
-fn present_written(file: FileId, written: command::WrittenComment, text: String) -> WrittenComment {
+fn present_written(
+    file: FileId,
+    written: command::WrittenComment,
+    text: String,
+    missed_names: Vec<String>,
+) -> WrittenComment {
     WrittenComment {
         comment: present(file, written.view, text),
-        not_notified: written.not_notified,
+        not_notified: [written.not_notified, missed_names].concat(),
     }
 }
 

@@ -12,15 +12,17 @@ use api_ops::meta::query::sync::{self, ConflictFilter};
 use api_ops::meta::table::conflict::Conflicts;
 use api_ops::meta::{command, table};
 use api_types::v1::conflicts::{
-    Conflict, ConflictAttributes, ConflictList, ConflictsQuery, ResolveQuery,
+    Conflict, ConflictAttributes, ConflictList, ConflictPagesQuery, ConflictsQuery, ResolveQuery,
 };
 use api_types::v1::download::DispositionQuery;
+use api_types::v1::renditions::Rendition;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use http::{HeaderMap, Method};
 use node_base::{ConflictId, limits};
 
+use super::renditions;
 use crate::present;
 use crate::present::conflict::strategy_row;
 use crate::state::ApiState;
@@ -29,6 +31,9 @@ pub(crate) fn routes() -> Routes<ApiState> {
     Routes::default()
         .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list)))
         .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(content)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(get_conflict_rendition)))
+        .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(get_conflict_rendition_pages)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(get_conflict)))
         .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(attributes)))
         .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(resolve)))
 }
@@ -65,6 +70,22 @@ async fn list(
     Ok(Json(ConflictList { conflicts: conflicts.collect(), total: page.total }))
 }
 
+/// Get a conflict
+#[route(
+    get, path = "/sync/conflicts/{id}", tag = "sync", params(("id" = String, Path)),
+    responses((status = 200, description = "The conflict.", body = Conflict)),
+)]
+async fn get_conflict(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Path(text): Path<String>,
+) -> Result<Json<Conflict>, ApiError> {
+    let id: ConflictId = path_id(&text, ResourceKind::Conflict)?;
+    let row = state.ops.query(&call, move |tables, viewer| sync::conflict(tables, viewer, id));
+    let row = row.await?;
+    Ok(Json(present::conflict(call.tenant(), id, &row)))
+}
+
 /// Download the client's side of a conflict
 ///
 /// Responds with 404 if the conflict holds no content, as after it is resolved.
@@ -86,6 +107,44 @@ async fn content(
     let open =
         state.ops.files(&call).open_conflict(path_id(&text, ResourceKind::Conflict)?).await?;
     api_http::download::serve(&state, &open, &method, &headers, disposition).await
+}
+
+/// Get the rendition of the client's side of a conflict
+///
+/// Works like the rendition of a file, for the content that an open conflict holds.
+#[route(
+    get, path = "/sync/conflicts/{id}/rendition", tag = "sync", params(("id" = String, Path)),
+    responses((status = 200, description = "The rendition.", body = Rendition)),
+)]
+async fn get_conflict_rendition(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Path(text): Path<String>,
+) -> Result<Json<Rendition>, ApiError> {
+    let id = path_id(&text, ResourceKind::Conflict)?;
+    let open = state.ops.files(&call).open_conflict(id).await?;
+    renditions::describe(&state, &open).await
+}
+
+/// Get the rendered pages of the client's side of a conflict
+///
+/// Works like the pages of a file's rendition, for the content that an open conflict holds.
+#[route(
+    get, path = "/sync/conflicts/{id}/rendition/pages", tag = "sync",
+    params(("id" = String, Path), ConflictPagesQuery),
+    responses((status = 200, description = "The page or pages.",
+        content(("application/pdf"), ("image/jpeg"), ("image/png")))),
+)]
+async fn get_conflict_rendition_pages(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Path(text): Path<String>,
+    Query(query): Query<ConflictPagesQuery>,
+) -> Result<Response, ApiError> {
+    renditions::check_page(query.page)?;
+    let id = path_id(&text, ResourceKind::Conflict)?;
+    let open = state.ops.files(&call).open_conflict(id).await?;
+    renditions::pages(&state, &open, query.page).await
 }
 
 /// Get the attributes of the client's side of a conflict

@@ -6,6 +6,7 @@ use api_http::extract::{Query, invalid_query};
 use api_http::limits::Cost;
 use api_http::routing::{Routes, route, routes};
 use api_identity::caller::Authenticated;
+use api_ops::OpenContent;
 use api_types::v1::renditions::{Rendition, RenditionPagesQuery, RenditionQuery};
 use axum::Json;
 use axum::extract::{Path, State};
@@ -42,7 +43,14 @@ async fn get_file_rendition(
     Query(query): Query<RenditionQuery>,
 ) -> Result<Json<Rendition>, ApiError> {
     let open = state.ops.files(&call).open(file_id(&text)?, which(query.version)?).await?;
-    let preview = state.search.preview(&open, CONVERSION_WAIT).await;
+    describe(&state, &open).await
+}
+
+pub(super) async fn describe(
+    state: &ApiState,
+    open: &OpenContent,
+) -> Result<Json<Rendition>, ApiError> {
+    let preview = state.search.preview(open, CONVERSION_WAIT).await;
     let rendition = rendition(preview.map_err(search_error)?);
     open.count_rendition(egress_bytes(&rendition)).await?;
     Ok(Json(rendition))
@@ -64,11 +72,21 @@ async fn get_file_rendition_pages(
     Path(text): Path<String>,
     Query(query): Query<RenditionPagesQuery>,
 ) -> Result<Response, ApiError> {
-    if query.page == Some(0) {
-        return Err(invalid_query("page", "must be 1 or more"));
-    }
+    check_page(query.page)?;
     let open = state.ops.files(&call).open(file_id(&text)?, which(query.version)?).await?;
-    let pages = state.search.preview_pages(&open, query.page).await.map_err(search_error)?;
+    pages(&state, &open, query.page).await
+}
+
+pub(super) fn check_page(page: Option<u32>) -> Result<(), ApiError> {
+    if page == Some(0) { Err(invalid_query("page", "must be 1 or more")) } else { Ok(()) }
+}
+
+pub(super) async fn pages(
+    state: &ApiState,
+    open: &OpenContent,
+    page: Option<u32>,
+) -> Result<Response, ApiError> {
+    let pages = state.search.preview_pages(open, page).await.map_err(search_error)?;
     open.count_rendition_page(pages.bytes.len() as u64).await?;
     Ok(page_response(pages))
 }

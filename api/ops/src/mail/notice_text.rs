@@ -1,5 +1,5 @@
 //! The text of mail about shares, requests for access, comments, followed items, infected files,
-//! and items that a connector keeps back.
+//! conflicts, handovers, and items that a connector keeps back.
 
 use api_language::{Language, fill};
 use raft_meta::query::notice::mail::ResolvedMail;
@@ -15,8 +15,7 @@ use crate::accounts::guest_sign_in_path;
 
 pub(super) fn render(context: &MailContext, mail: &ResolvedMail) -> Letter {
     let mut letter = match mail.notices.as_slice() {
-        [notice] if notice.changes.is_empty() => from_user(context, mail, notice),
-        [notice @ NoticeView { kind: NoticeKind::KeptBack { .. }, .. }] => {
+        [notice] if !matches!(notice.kind, NoticeKind::Changed { .. }) => {
             from_user(context, mail, notice)
         }
         _ => digest(context, mail),
@@ -89,9 +88,69 @@ fn infected_subject(language: Language, notice: &NoticeView) -> &'static str {
     }
 }
 
+/// A requester who cannot read the item does not get its name.
+fn declined_subject(language: Language, notice: &NoticeView) -> &'static str {
+    match notice.name {
+        Some(_) => language.tr("Your request for access to {item} was declined"),
+        None => language.tr("Your request for access was declined"),
+    }
+}
+
+fn conflict_subject(language: Language, notice: &NoticeView) -> &'static str {
+    match notice.author {
+        Some(_) => language.tr("Your change to {item} conflicts with one by {who}"),
+        None => language.tr("There are conflicting changes to {item}"),
+    }
+}
+
+/// Returns what some kinds of notice say beyond one sentence.
+fn details(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) -> Vec<Block> {
+    let language = context.language;
+    let mut blocks = Vec::new();
+    match &notice.kind {
+        NoticeKind::KeptBack { has_more, .. } => {
+            blocks = other_items(language, mail, notice, *has_more);
+        }
+        NoticeKind::Conflict { has_more, .. } => {
+            let advice =
+                language.tr("Nothing is lost. Compare both sides, and choose what to keep.");
+            blocks.push(Block::Text(advice.to_owned()));
+            if *has_more {
+                blocks.push(Block::Note(language.tr("More items have conflicts.").to_owned()));
+            }
+        }
+        NoticeKind::HandedOver { counts, .. } => {
+            blocks.push(Block::Text(language.tr_with(
+                "Team folders: {shares}. Folders: {folders}. Files: {files}. Links: {links}.",
+                &[
+                    ("shares", &counts.shares),
+                    ("folders", &counts.folders),
+                    ("files", &counts.files),
+                    ("links", &counts.links),
+                ],
+            )));
+            if !notice.changes.is_empty() {
+                let names = notice.changes.iter().map(|share| quoted(language, &share.name));
+                blocks.push(Block::List(names.collect()));
+            }
+        }
+        NoticeKind::Declined { requested_at, message } => {
+            let time = context.time(*requested_at);
+            blocks.push(Block::Text(language.tr_with("You asked on {time}.", &[("time", &time)])));
+            blocks.extend(Block::quote(message.as_deref()));
+        }
+        _ => {}
+    }
+    blocks
+}
+
 /// Lists the items that a connector's notice names beside its target.
-fn other_items(language: Language, mail: &ResolvedMail, notice: &NoticeView) -> Vec<Block> {
-    let NoticeKind::KeptBack { has_more, .. } = notice.kind else { return Vec::new() };
+fn other_items(
+    language: Language,
+    mail: &ResolvedMail,
+    notice: &NoticeView,
+    has_more: bool,
+) -> Vec<Block> {
     let mut blocks = Vec::new();
     if !notice.changes.is_empty() {
         let entries = notice.changes.iter().map(|item| match mail.locations.get(&item.target) {
@@ -122,14 +181,7 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
                 detail += " ";
                 detail += &language.tr_with("Your access ends on {time}.", &[("time", &time)]);
             }
-            // A personal share has the name of its owner.
-            let subject = match notice.target {
-                Target::Share(_) if notice.name == notice.author => {
-                    language.tr("{who} shared their personal files with you")
-                }
-                _ => language.tr("{who} shared {item} with you"),
-            };
-            (subject, detail, open)
+            (shared_subject(language, notice), detail, open)
         }
         NoticeKind::AccessRequested { .. } => {
             let subject = match notice.can_edit {
@@ -164,19 +216,32 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
             let detail = describe_infected(language, signature, *version);
             (infected_subject(language, notice), detail, open)
         }
-        NoticeKind::AccessDeclined => {
-            let next = language.tr("View request");
-            (language.tr("Your request for access was declined"), String::new(), next)
+        NoticeKind::AccessDeclined | NoticeKind::Declined { .. } => {
+            (declined_subject(language, notice), String::new(), language.tr("View request"))
+        }
+        NoticeKind::Conflict { .. } => (conflict_subject(language, notice), String::new(), open),
+        NoticeKind::HandedOver { .. } => {
+            (language.tr("You now own what belonged to {who}"), String::new(), open)
         }
         NoticeKind::Changed { .. } => (language.tr("Changes in {item}"), String::new(), open),
     };
     let subject = fill(subject, &[("who", &who), ("item", &item)]);
     let mut blocks = folder_and_uploader(context, mail, notice);
     blocks.extend((!detail.is_empty()).then_some(Block::Text(detail)));
-    blocks.extend(other_items(language, mail, notice));
+    blocks.extend(details(context, mail, notice));
     blocks.extend(Block::quote(notice.text.as_deref()));
     blocks.push(Block::Button(next, link(context, mail, &notice.web_path)));
     Letter { subject, blocks }
+}
+
+fn shared_subject(language: Language, notice: &NoticeView) -> &'static str {
+    // A personal share has the name of its owner.
+    match notice.target {
+        Target::Share(_) if notice.name == notice.author => {
+            language.tr("{who} shared their personal files with you")
+        }
+        _ => language.tr("{who} shared {item} with you"),
+    }
 }
 
 fn link_disabled_subject(language: Language) -> &'static str {

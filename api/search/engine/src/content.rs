@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use api_ops::meta::command::derived::{DerivedTarget, PartEnd};
 use api_ops::meta::query::derived;
 use api_ops::meta::table::derived::{DerivedResult, DerivedResults, DerivedStatus, source_id};
-use api_ops::meta::table::item::{Body, Item, ItemId, Items};
+use api_ops::meta::table::item::{Body, Item, ItemId, Items, Version};
 use api_ops::meta::{Reader, TableError, table};
 use api_ops::{NewPart, OpError, Ops, ResultState};
 use api_search::SearchError;
@@ -50,30 +50,40 @@ impl FileContent {
         let (ItemId::File(id), Body::File(file)) = (id, &item.body) else { return Ok(None) };
         let format = Format::of(item.name.as_str(), Some(&file.mime_type));
         let Some(format) = format.filter(|_| file.size > 0) else { return Ok(None) };
-        let key = (tenant, id, file.version);
-        Self::of_version(tables, key, file.version_id, file.size, format, item.name.as_str())
-            .map(Some)
+        let find = |bytes| derived::source(tables, (tenant, id, file.version), bytes);
+        Self::new(tenant, (file.version_id, file.size), format, item.name.as_str(), find).map(Some)
     }
 
-    /// The same for any version, given by its tenant, file and number.
-    pub(crate) fn of_version(
+    /// The same for any version, and for the content that a conflict holds.
+    pub(crate) fn of_content(
         tables: &dyn Reader,
-        key: (TenantId, FileId, u32),
-        version: VersionId,
-        size: u64,
+        tenant: TenantId,
+        version: &Version,
         format: Format,
         name: &str,
+    ) -> Result<Self, TableError> {
+        let find = |bytes| derived::leading_chunks(tables, tenant, &version.content, bytes);
+        Self::new(tenant, (version.id, version.size), format, name, find)
+    }
+
+    /// `find_source` returns the chunks that hold a number of leading bytes.
+    fn new(
+        tenant: TenantId,
+        (version, size): (VersionId, u64),
+        format: Format,
+        name: &str,
+        find_source: impl FnOnce(u64) -> Result<Option<Vec<Sha256>>, TableError>,
     ) -> Result<Self, TableError> {
         let extension = name.rsplit('.').next().unwrap_or_default();
         let (bytes, source) = match format.bytes_to_read(size) {
             Ok(bytes) => {
-                let source = derived::source(tables, key, bytes)?;
+                let source = find_source(bytes)?;
                 (bytes, source.ok_or_else(|| "the file has too many chunks".to_owned()))
             }
             Err(error) => (0, Err(error.to_string())),
         };
         Ok(Self {
-            tenant: key.0,
+            tenant,
             version,
             format,
             bytes,

@@ -170,9 +170,9 @@ impl Previews<'_> {
         let format = format.ok_or_else(|| no_preview("it is empty or not a document"))?;
         let other = if format.has_thumbnail() { PreviewKind::Image } else { PreviewKind::Text };
         let (kind, extension) = PreviewKind::of(&name).unwrap_or((other, ""));
-        let (key, id) = ((open.tenant(), open.file, numbered.number), version.id);
+        let (tenant, sized) = (open.tenant(), Version { size, ..version.clone() });
         let content = self.contents.ops.read_local(move |tables| {
-            FileContent::of_version(tables, key, id, size, format, &name)
+            FileContent::of_content(tables, tenant, &sized, format, &name)
         });
         let media = tool.map(|tool| Box::new((tool, version.clone())));
         Ok(Source { content: content.await?, kind, extension, media })

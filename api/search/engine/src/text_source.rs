@@ -6,7 +6,6 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Weak};
 
 use api_ops::content_rules::{FileText, TextSource, Unchecked};
-use api_ops::meta::query::derived;
 use api_ops::meta::query::version::NumberedVersion;
 use api_ops::meta::table::derived::DerivedResult;
 use api_ops::{OpError, Ops};
@@ -277,21 +276,13 @@ async fn ocr_results(
 
 pub(crate) async fn locate(
     ops: &Ops,
-    (tenant, file): (TenantId, FileId),
+    (tenant, _): (TenantId, FileId),
     numbered: &NumberedVersion,
     format: Format,
 ) -> Result<FileContent, OpError> {
-    let NumberedVersion { number, version, file_name, .. } = numbered.clone();
+    let NumberedVersion { version, file_name, .. } = numbered.clone();
     ops.read_local(move |tables| {
-        let key = (tenant, file, number);
-        let mut content =
-            FileContent::of_version(tables, key, version.id, version.size, format, &file_name)?;
-        // The content of a conflict is not among the file's versions.
-        if content.source.is_err() && content.bytes > 0 {
-            let chunks = derived::leading_chunks(tables, tenant, &version.content, content.bytes)?;
-            content.source = chunks.map_or(content.source, Ok);
-        }
-        Ok(content)
+        FileContent::of_content(tables, tenant, &version, format, &file_name)
     })
     .await
 }

@@ -130,6 +130,9 @@ fn title(entry: &DetailedNotice, language: Language) -> String {
             language.tr("{who} asks for access to change {item}")
         }
         NoticeType::AccessRequested => language.tr("{who} asks for access to view {item}"),
+        NoticeType::AccessDeclined if notice.resource_name.is_some() => {
+            language.tr("Your request for access to {item} was declined")
+        }
         NoticeType::AccessDeclined => language.tr("Your request for access was declined"),
         NoticeType::Mentioned => language.tr("{who} mentioned you in a comment on {item}"),
         NoticeType::Replied => language.tr("{who} replied to a comment on {item}"),
@@ -141,6 +144,13 @@ fn title(entry: &DetailedNotice, language: Language) -> String {
             Some(_) => language.tr("Malware was found in {item}"),
             None => language.tr("Malware was found in a file that you uploaded"),
         },
+        NoticeType::Changed if entry.conflict_id.is_some() => match notice.author_name {
+            Some(_) => language.tr("Your change to {item} conflicts with one by {who}"),
+            None => language.tr("There are conflicting changes to {item}"),
+        },
+        NoticeType::Changed if entry.handover.is_some() => {
+            language.tr("You now own what belonged to {who}")
+        }
         NoticeType::Changed if entry.is_link_disabled => {
             language.tr("A link to {item} was disabled, because the item was restricted or deleted")
         }

@@ -134,7 +134,7 @@ async fn report(client: &Client, output: Output, written: &WrittenComment) -> Re
         !written.not_notified.is_empty() && client.me().await.is_ok_and(|me| me.is_guest);
     let reason = match is_guest {
         true => "they cannot see this thread, or do not appear on the file or in its comments",
-        false => "they cannot see this thread",
+        false => "they cannot see this thread, or that is not the full name of one person",
     };
     for who in &written.not_notified {
         output.message(&format!("warning: {who} was not mentioned; {reason}"));

@@ -112,7 +112,7 @@ pub struct CommentsQuery {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[schema(examples(json!({"text": "@ann@example.com Are these figures final?"})))]
 pub struct CreateComment {
-    /// Plain text of at most 10,000 bytes. `@` followed by an e-mail address mentions that user.
+    /// Plain text of at most 10,000 bytes. `@` and a full name or an address mention that user.
     pub text: String,
     /// The id of any comment in the thread to reply to. A reply reopens a resolved thread.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -126,7 +126,7 @@ pub struct CreateComment {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[schema(examples(json!({"text": "Are the figures for May final?"})))]
 pub struct UpdateComment {
-    /// Plain text of at most 10,000 bytes. `@` followed by an e-mail address mentions that user.
+    /// Plain text of at most 10,000 bytes. `@` and a full name or an address mention that user.
     pub text: String,
     /// The ids of further users to mention. Only those who were not mentioned yet are notified.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -137,8 +137,8 @@ pub struct UpdateComment {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct WrittenComment {
     pub comment: Comment,
-    /// The mentioned addresses and ids that were not notified. Unknown users and users without
-    /// access are not distinguished.
+    /// The mentioned names, addresses and ids that were not notified. Unknown users, users without
+    /// access and names that several readers have are not distinguished.
     pub not_notified: Vec<String>,
 }
 

@@ -59,6 +59,7 @@ pub struct Conflict {
     pub resolution: Option<Strategy>,
     pub resolved_by: Option<String>,
     pub created_at: Time,
+    /// When it was resolved. It equals `created_at` if a strategy did so as the conflict arose.
     pub resolved_at: Option<Time>,
 }
 
@@ -106,4 +107,14 @@ pub struct ConflictList {
 pub struct ResolveQuery {
     #[param(inline)]
     pub resolution: Strategy,
+}
+
+/// Selects the pages of a conflict's rendition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct ConflictPagesQuery {
+    /// One page as an image. The default is all pages as a PDF.
+    #[param(minimum = 1)]
+    pub page: Option<u32>,
 }

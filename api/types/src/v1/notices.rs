@@ -70,7 +70,7 @@ pub struct Notice {
     /// The resource's name. Null for `access_declined`, unless the caller can read the resource.
     pub resource_name: Option<String>,
     /// The name of the user who caused the notice. Null for `changed`, `access_declined` and
-    /// `undelivered`.
+    /// `undelivered`, except in the notice of a conflict or a handover.
     pub author_name: Option<String>,
     /// The author's message, or the start of the comment.
     pub message: Option<String>,
@@ -152,6 +152,48 @@ pub struct DetailedNotice {
     /// check. The type is `changed` then.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_unchecked_files: bool,
+    /// The id of a conflict of which the caller wrote one side. The type is `changed` then.
+    /// `author_name` is the other side's author, or null if that is the caller or is withheld.
+    /// `has_more_changes` says that later conflicts got no notice of their own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conflict_id: Option<String>,
+    /// Present if an off-boarding gave the caller what the user `author_name` owned. The type is
+    /// `changed` then, and `changes` lists up to 20 of the shares.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub handover: Option<HandoverNotice>,
+    /// For `access_declined`: the caller's request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request: Option<DeclinedRequest>,
+}
+
+/// How much a successor received in an off-boarding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct HandoverNotice {
+    /// The number of shares.
+    pub shares: u64,
+    /// The number of folders.
+    pub folders: u64,
+    /// The number of files.
+    pub files: u64,
+    /// The number of external links.
+    pub links: u64,
+}
+
+/// A request for access that the caller made.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DeclinedRequest {
+    /// When the caller asked.
+    pub requested_at: Time,
+    /// What the caller wrote.
+    pub message: Option<String>,
+}
+
+impl DeclinedRequest {
+    pub fn new(requested_at: Time, message: Option<String>) -> Self {
+        Self { requested_at, message }
+    }
 }
 
 impl DetailedNotice {
@@ -162,6 +204,9 @@ impl DetailedNotice {
             infected: None,
             is_link_disabled: false,
             has_unchecked_files: false,
+            conflict_id: None,
+            handover: None,
+            request: None,
         }
     }
 }

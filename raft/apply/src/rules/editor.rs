@@ -24,7 +24,7 @@ use super::audit::{self, Draft};
 use super::item::{Prepared, commit};
 use super::quota::{self, Delta};
 use super::upload::{self, ChecksumClaims};
-use super::{Abort, Txn, content};
+use super::{Abort, Txn, content, notice};
 
 /// The newest conflicts of a file that are compared with a save, which editors repeat if it fails.
 const COMPARED_MAX: usize = 100;
@@ -167,5 +167,6 @@ fn keep_detached(
     ];
     let draft = Draft::info(Category::FileModification, "sync.conflict", file, payload);
     audit::record(txn, tenant, draft)?;
+    notice::notify_authors(txn, root, (id, &row))?;
     Ok(id)
 }

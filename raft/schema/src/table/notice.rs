@@ -5,7 +5,8 @@
 use std::collections::BTreeSet;
 
 use node_base::{
-    CommentId, ConnectorId, Duration, LinkId, PermissionSet, ShareId, TenantId, Timestamp, UserId,
+    CommentId, ConflictId, ConnectorId, Duration, LinkId, PermissionSet, ShareId, TenantId,
+    Timestamp, UserId,
 };
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +14,7 @@ use super::acl::Target;
 use super::connector::KeptBackReason;
 use super::item::ItemId;
 use super::mail::MailContent;
+use super::offboarding::HandoverCounts;
 use super::people::{Groups, Principal, Users};
 use super::tables;
 
@@ -64,6 +66,8 @@ pub const FOLLOWS_MAX: usize = 100;
 pub const DIGEST_ITEMS_MAX: usize = 20;
 /// Items that a notice of a connector stores.
 pub const KEPT_BACK_ITEMS_MAX: usize = 100;
+/// Shares that the notice of a handover names.
+pub const HANDOVER_SHARES_MAX: usize = 20;
 /// The longest digest period: a week.
 pub const DIGEST_MINUTES_MAX: u32 = 7 * 24 * 60;
 /// The [`MailContent::class`] of mail about a notice to one user.
@@ -74,7 +78,7 @@ pub const BULK_MAIL: u8 = 9;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
     pub at: Timestamp,
-    /// `None` for a digest, and for a report of undelivered mail, a connector or the scanner.
+    /// `None` for a digest, and for a notice that the server sends by itself.
     pub author: Option<UserId>,
     pub target: Target,
     pub kind: NoticeKind,
@@ -91,6 +95,7 @@ pub enum NoticeKind {
         permissions: PermissionSet,
         message: Option<String>,
     },
+    /// Replaced by [`Self::Declined`] with `feature::DECLINED_REQUESTS`.
     AccessDeclined,
     Mentioned {
         comment: CommentId,
@@ -139,6 +144,27 @@ pub enum NoticeKind {
     /// An outsider was refused a file at or below the target, which the content rules could not
     /// check. Needs `feature::UNCHECKED_CONTENT`.
     UncheckedFiles,
+    /// The recipient wrote one side of a conflict, and `other` the other side. Needs
+    /// `feature::CONFLICT_NOTICES`.
+    Conflict {
+        conflict: ConflictId,
+        other: UserId,
+        /// It also stands for later conflicts, which got no notice of their own.
+        has_more: bool,
+    },
+    /// An off-boarding has made the recipient the owner of what `leaver` had. Needs
+    /// `feature::HANDOVER_NOTICES`.
+    HandedOver {
+        leaver: UserId,
+        shares: Vec<ShareId>,
+        counts: HandoverCounts,
+    },
+    /// The recipient's request was declined. Its time and message identify it for a recipient who
+    /// may not know the item's name. Needs `feature::DECLINED_REQUESTS`.
+    Declined {
+        requested_at: Timestamp,
+        message: Option<String>,
+    },
 }
 
 impl NoticeKind {
@@ -150,8 +176,12 @@ impl NoticeKind {
             | Self::UncheckedFiles
             | Self::KeptBack { .. }
             | Self::Undone { .. }
+            | Self::Conflict { .. }
+            | Self::HandedOver { .. }
             | Self::Infected { .. } => NoticeCategory::Shares,
-            Self::AccessRequested { .. } | Self::AccessDeclined => NoticeCategory::Requests,
+            Self::AccessRequested { .. } | Self::AccessDeclined | Self::Declined { .. } => {
+                NoticeCategory::Requests
+            }
             Self::Mentioned { .. } => NoticeCategory::Mentions,
             Self::Replied { .. } => NoticeCategory::Replies,
             Self::Changed { .. } => NoticeCategory::Changes,

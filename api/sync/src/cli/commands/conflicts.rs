@@ -1,6 +1,7 @@
 //! `scaidrive conflicts`: lists and resolves conflicts.
 //!
-//! A conflict is listed while it is open, or while the copy that was made of it still exists.
+//! A conflict is listed while it is open, or while a copy exists that was made of it before any
+//! user decided.
 
 use std::collections::BTreeMap;
 
@@ -100,7 +101,7 @@ fn describe(output: Output, side: &ConflictSide) -> String {
     format!("{author}, {}{size}", output.time(side.modified_at))
 }
 
-/// The recent conflicts that were resolved by making a copy.
+/// The recent conflicts of which the server made a copy as they arose.
 async fn kept_both(client: &Client) -> Result<Vec<Conflict>, CallError> {
     let (mut found, mut offset) = (Vec::new(), 0);
     while offset < HISTORY_MAX {
@@ -111,7 +112,10 @@ async fn kept_both(client: &Client) -> Result<Vec<Conflict>, CallError> {
             client.ask(Call::get(&["sync", "conflicts"]).query(&query)).await?;
         offset += page.conflicts.len() as u32;
         let is_last = page.conflicts.is_empty() || u64::from(offset) >= page.total;
-        let has_copy = |conflict: &Conflict| conflict.resolution == Some(Strategy::KeepBoth);
+        let has_copy = |conflict: &Conflict| {
+            conflict.resolution == Some(Strategy::KeepBoth)
+                && conflict.resolved_at == Some(conflict.created_at)
+        };
         found.extend(page.conflicts.into_iter().filter(has_copy));
         if is_last {
             break;

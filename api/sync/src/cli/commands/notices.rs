@@ -140,6 +140,20 @@ fn describe(entry: &DetailedNotice) -> String {
             format!("The e-mail to {address} about \"{item}\" was not delivered; check the address")
         }
         NoticeType::Changed if infected.is_some() => format!("Malware was found in \"{item}\""),
+        NoticeType::Changed if entry.conflict_id.is_some() => {
+            let with = notice.author_name.as_deref().unwrap_or("another change");
+            let more = if notice.has_more_changes { ", and more conflicts" } else { "" };
+            format!("Conflict with {with} in \"{item}\"{more}: scaidrive conflicts")
+        }
+        NoticeType::Changed if entry.handover.is_some() => {
+            let shares =
+                notice.changes.iter().flat_map(|share| [", \"", share.name.as_str(), "\""]);
+            let files = entry.handover.unwrap_or_default().files;
+            format!(
+                "You now own what belonged to {who}: {files} files{}",
+                String::from_iter(shares)
+            )
+        }
         NoticeType::Changed if entry.is_link_disabled => {
             format!("A link to \"{item}\" was disabled, because the item was restricted or deleted")
         }

@@ -1,7 +1,9 @@
 //! Delivers in-app notifications (*notices*), and keeps their read state and users' preferences.
 //! Each inbox section is bounded, and one author's flood does not displace the others' notices.
 
+mod conflict;
 mod follow;
+mod handover;
 mod mailing;
 #[cfg(test)]
 mod tests;
@@ -30,7 +32,9 @@ use raft_schema::tables::{TableError, Writer};
 use super::audit::{self, Draft};
 use super::{Abort, Txn};
 
+pub(crate) use conflict::notify_authors;
 pub(crate) use follow::{forget_follower, limit_digest_time};
+pub(crate) use handover::notify_successor;
 pub(super) use undelivered::{notify_undelivered, report_undelivered};
 
 /// Notices that one command marks by number.
@@ -119,8 +123,8 @@ pub(crate) fn send(
     Ok(())
 }
 
-/// Notifies a user on behalf of a connector, the virus scanner or a rule for outsiders. For the
-/// limits, all connectors are one author, and each of the others is another.
+/// Notifies a user on behalf of a part of the server, such as the virus scanner. For the limits,
+/// all connectors are one author, and each other part is another.
 pub(crate) fn send_from_system(
     txn: &mut Txn<'_>,
     (tenant, user): (TenantId, UserId),
@@ -137,6 +141,8 @@ pub(crate) fn send_from_system(
         NoticeKind::Infected { .. } => matches!(row.kind, NoticeKind::Infected { .. }),
         NoticeKind::LinkDisabled { .. } => matches!(row.kind, NoticeKind::LinkDisabled { .. }),
         NoticeKind::UncheckedFiles => row.kind == NoticeKind::UncheckedFiles,
+        NoticeKind::Conflict { .. } => matches!(row.kind, NoticeKind::Conflict { .. }),
+        NoticeKind::HandedOver { .. } => matches!(row.kind, NoticeKind::HandedOver { .. }),
         _ => matches!(row.kind, NoticeKind::KeptBack { .. } | NoticeKind::Undone { .. }),
     });
     let recent = own.iter().filter(|(_, row)| txn.now.since(row.at) < HOUR).count();

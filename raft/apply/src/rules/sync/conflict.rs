@@ -33,7 +33,7 @@ use crate::rules::permission::restrict::Age;
 use crate::rules::permission::{self, AclOf};
 use crate::rules::quota::{self, Delta};
 use crate::rules::save::successor;
-use crate::rules::{Abort, Txn, attribute, authorize, content, history};
+use crate::rules::{Abort, Txn, attribute, authorize, content, history, notice};
 
 /// A client's timestamp that is further ahead than this counts as the time of its arrival.
 const CLOCK_SKEW_MAX: Duration = Duration::from_secs(5 * 60);
@@ -108,6 +108,10 @@ pub(super) fn handle(
     let mut view = None;
     if batch.strategy == ConflictStrategy::Manual {
         table::put::<Conflicts>(txn.tables, &(tenant, id), &row)?;
+        // The authors already know of a conflict that has content.
+        if row.content.is_none() {
+            notice::notify_authors(txn, &chain, (id, &row))?;
+        }
     } else {
         view = decide(txn, &mut row, batch.strategy, &chain, place)?;
         row.resolved = Some(Resolved { at: txn.now, by: user, strategy: batch.strategy });
@@ -158,7 +162,7 @@ fn folder_conflict(
     let mut row = Conflict { name: Some(name.clone()), ..row };
     let mut view = None;
     match batch.strategy {
-        ConflictStrategy::Manual => {}
+        ConflictStrategy::Manual => notice::notify_authors(txn, chain, (id, &row))?,
         ConflictStrategy::ServerWins => {
             row.resolved = Some(Resolved { at: txn.now, by: user, strategy: batch.strategy });
         }

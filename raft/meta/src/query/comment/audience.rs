@@ -81,6 +81,28 @@ impl<'a> Audience<'a> {
             && is_reader(tables, now, (tenant, user), self.file)?)
     }
 
+    /// Calls `visit` with each user whose name the author may know, whether a reader or not.
+    pub(super) fn each_candidate(
+        &self,
+        tables: &dyn Reader,
+        mut visit: impl FnMut(UserId, User),
+    ) -> Result<(), TableError> {
+        let tenant = self.author.tenant();
+        if self.may_search_users {
+            let mut users = RowCursor::<Users>::new(&(tenant,));
+            while let Some(((_, id), row)) = users.next(tables)? {
+                visit(id, row);
+            }
+            return Ok(());
+        }
+        for id in &self.known {
+            if let Some(row) = table::get::<Users>(tables, &(tenant, *id))? {
+                visit(*id, row);
+            }
+        }
+        Ok(())
+    }
+
     fn matches(&self, id: UserId, row: &User, search: &str) -> bool {
         let name = without_address(row.display_name.clone());
         id != self.author.user()

@@ -3,6 +3,7 @@
 
 pub mod audience;
 pub mod records;
+pub mod typed_names;
 
 use std::collections::BTreeMap;
 

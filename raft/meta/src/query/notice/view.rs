@@ -1,6 +1,6 @@
 //! Decides whether a user may see a notification (a *notice*) now, and resolves its ids to names.
 
-use node_base::{Permission, Timestamp, feature};
+use node_base::{Permission, Timestamp, UserId, feature};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::Target;
@@ -11,12 +11,12 @@ use raft_schema::table::notice::{NOTICE_LIFETIME, Notice, NoticeKind};
 use raft_schema::table::people::{AdminRole, UserStatus, Users};
 use raft_schema::tables::{Reader, TableError};
 
-use super::name_of;
+use super::{name_of, readable_chain};
 use crate::access::{Viewer, id_text};
 use crate::query::activity::followed;
 use crate::query::connector::kept_back;
 use crate::query::dav::shared_folder::own_name;
-use crate::query::{comment, grant, guest};
+use crate::query::{Denied, comment, grant, guest, sync};
 
 /// A notice without anything that its reader may not see.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -81,13 +81,26 @@ pub(super) fn of(
     notice: &Notice,
     changes_max: usize,
 ) -> Result<Option<NoticeView>, TableError> {
-    let (tenant, target) = (viewer.tenant(), notice.target);
     if notice.author == Some(viewer.user()) || notice.at.after(NOTICE_LIFETIME) <= viewer.now() {
         return Ok(None);
     }
-    if matches!(notice.kind, NoticeKind::KeptBack { .. }) {
-        return of_kept_back(tables, viewer, number, notice, changes_max);
+    match notice.kind {
+        NoticeKind::KeptBack { .. } => of_kept_back(tables, viewer, number, notice, changes_max),
+        NoticeKind::Conflict { .. } => of_conflict(tables, viewer, number, notice),
+        NoticeKind::HandedOver { .. } => of_handover(tables, viewer, number, notice),
+        _ => of_target(tables, viewer, number, notice, changes_max),
     }
+}
+
+/// The view of a notice that depends on the reader's access to its target.
+fn of_target(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    number: u64,
+    notice: &Notice,
+    changes_max: usize,
+) -> Result<Option<NoticeView>, TableError> {
+    let (tenant, target) = (viewer.tenant(), notice.target);
     let author = notice.author.map(|user| table::get::<Users>(tables, &(tenant, user)));
     let author = author.transpose()?.flatten();
     if author.as_ref().is_some_and(|user| user.status == UserStatus::Deleted) {
@@ -107,25 +120,17 @@ pub(super) fn of(
             && answers_any_request(tables, viewer)?);
     let chain = chain.filter(|_| is_readable);
     let mut view = NoticeView {
-        number,
-        at: notice.at,
-        is_read: false,
-        target,
-        kind: notice.kind.clone(),
         name: chain.as_ref().map(|it| shown_name(tables, viewer, it)).transpose()?,
         author: notice.author.zip(author).map(|(id, row)| match notice.kind {
             // The mail about a grant has the sharer's address too.
             NoticeKind::Shared { .. } => row.display_name,
             _ => guest::shown_name(viewer, id, row),
         }),
-        text: None,
-        can_edit: false,
-        changes: Vec::new(),
-        web_path: web_path(target),
+        ..bare_view(number, notice)
     };
     let is_shown = match (&notice.kind, chain) {
         // The reader usually has no access, and learns only the answer.
-        (NoticeKind::AccessDeclined, _) => {
+        (NoticeKind::AccessDeclined | NoticeKind::Declined { .. }, _) => {
             view.author = None;
             true
         }
@@ -150,6 +155,86 @@ pub(super) fn of(
         _ => false,
     };
     Ok(is_shown.then_some(view))
+}
+
+/// A view without any names.
+fn bare_view(number: u64, notice: &Notice) -> NoticeView {
+    NoticeView {
+        number,
+        at: notice.at,
+        is_read: false,
+        target: notice.target,
+        kind: notice.kind.clone(),
+        name: None,
+        author: None,
+        text: None,
+        can_edit: false,
+        changes: Vec::new(),
+        web_path: web_path(notice.target),
+    }
+}
+
+/// Returns the name of another user, if the viewer may know it.
+fn colleague_name(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    user: UserId,
+) -> Result<Option<String>, TableError> {
+    if user == viewer.user() || !guest::may_see_name(tables, viewer, user)? {
+        return Ok(None);
+    }
+    let row = table::get::<Users>(tables, &(viewer.tenant(), user))?;
+    Ok(row.map(|row| guest::shown_name(viewer, user, row)))
+}
+
+/// The notice is shown to whoever may see the conflict, also after it is resolved.
+fn of_conflict(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    number: u64,
+    notice: &Notice,
+) -> Result<Option<NoticeView>, TableError> {
+    let NoticeKind::Conflict { conflict, other, has_more } = notice.kind else { return Ok(None) };
+    let row = match sync::conflict(tables, viewer, conflict) {
+        Ok(row) => row,
+        Err(Denied::Refused(_)) => return Ok(None),
+        Err(Denied::Failed(error)) => return Err(error),
+    };
+    let name = match Chain::of(tables, viewer.tenant(), row.item)? {
+        Some(chain) => shown_name(tables, viewer, &chain)?,
+        None => row.item_name.as_str().to_owned(),
+    };
+    Ok(Some(NoticeView {
+        name: Some(name),
+        author: colleague_name(tables, viewer, other)?,
+        web_path: if has_more { "/conflicts".to_owned() } else { format!("/conflicts/{conflict}") },
+        ..bare_view(number, notice)
+    }))
+}
+
+/// Lists the shares that the successor can still read.
+fn of_handover(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    number: u64,
+    notice: &Notice,
+) -> Result<Option<NoticeView>, TableError> {
+    let NoticeKind::HandedOver { leaver, shares, .. } = &notice.kind else { return Ok(None) };
+    let mut view = bare_view(number, notice);
+    view.author = colleague_name(tables, viewer, *leaver)?;
+    view.name = readable_chain(tables, viewer, notice.target)?.as_ref().map(name_of);
+    for target in shares.iter().copied().map(Target::Share) {
+        let Some(root) = readable_chain(tables, viewer, target)? else { continue };
+        view.changes.push(ChangeView {
+            target,
+            kind: ChangeKind::Updated,
+            name: name_of(&root),
+            author: None,
+            sender: None,
+            is_available: root.share.trashed.is_none(),
+        });
+    }
+    Ok(Some(view))
 }
 
 /// Reads the stored role, because the viewer of a notice has none.

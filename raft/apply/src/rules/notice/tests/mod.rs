@@ -1,4 +1,5 @@
 mod comments;
+mod conflicts;
 mod digests;
 
 use std::collections::BTreeSet;
@@ -186,7 +187,7 @@ fn a_request_is_shown_until_it_is_answered_and_a_refusal_names_nothing() {
     run(&mut tree, ann, DeclineRequest { target, user: cleo });
     assert_eq!(inbox(&tree, ann), []);
     let [answer] = &inbox(&tree, cleo)[..] else { panic!("not one notice") };
-    assert_eq!(answer.kind, NoticeKind::AccessDeclined);
+    assert!(matches!(answer.kind, NoticeKind::Declined { .. }), "{answer:?}");
     assert!(answer.name.is_none() && answer.author.is_none(), "{answer:?}");
     let recipients: Vec<_> = deliver(&mut tree).into_iter().map(|mail| mail.to).collect();
     assert_eq!(recipients, ["cleo@example.org"]);
