@@ -349,3 +349,9 @@ pub const AUDITED_REFUSALS: u32 = 7;
 pub const WELCOME_RESULTS: u32 = 7;
 /// The shares of a deleted group pass to an administrator, and keep the group's limit.
 pub const GROUP_SUCCESSION: u32 = 7;
+/// Both authors of a conflict get a notice.
+pub const CONFLICT_NOTICES: u32 = 7;
+/// The successor of an off-boarded user gets a notice.
+pub const HANDOVER_NOTICES: u32 = 7;
+/// The notice of a declined request has the request's time and message.
+pub const DECLINED_REQUESTS: u32 = 7;

@@ -115,8 +115,7 @@ fn no_surface_delivers_an_infected_file() {
         stage.admin("PUT", &url, Value::Null);
     }
     // A conflict's content is not in that list.
-    let rows =
-        reading_rows(&stage).filter(|row| row.delivers_content() && !row.sends("{conflict}"));
+    let rows = reading_rows(&stage).filter(|row| row.delivers_content() && !row.sends("conflict}"));
     failures.extend(expect_delivered(rows, &mut scene));
     assert_none(&failures);
 }

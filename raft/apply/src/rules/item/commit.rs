@@ -30,7 +30,7 @@ use super::version;
 use crate::rules::permission::restrict::Age;
 use crate::rules::quota::{self, Delta};
 use crate::rules::save::{document, draft, split_move, successor};
-use crate::rules::{Abort, Txn, antivirus, content, feed, import};
+use crate::rules::{Abort, Txn, antivirus, content, feed, import, notice};
 
 /// Fully stored content, with one reference to it.
 #[derive(Debug, Clone)]
@@ -326,6 +326,9 @@ pub(crate) fn conflict(
         antivirus::queue::add_new(txn, (tenant, ScanSubject::Conflict(conflict)), version)?;
     }
     record(txn, tenant, "sync.conflict", id, vec![("conflict", conflict.to_string())])?;
+    if row.content.is_some() {
+        notice::notify_authors(txn, chain, (conflict, &row))?;
+    }
     Ok((conflict, row))
 }
 

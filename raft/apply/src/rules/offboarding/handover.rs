@@ -28,7 +28,7 @@ use crate::rules::job::restore::stop;
 use crate::rules::permission::owner;
 use crate::rules::permission::succession::Succession;
 use crate::rules::quota::{self, Delta};
-use crate::rules::{Abort, Txn, belonging, link, lock, share, sync};
+use crate::rules::{Abort, Txn, belonging, link, lock, notice, share, sync};
 
 /// Items have no index by owner. Reading one is cheap, so a step reads this many times more items
 /// than it changes.
@@ -95,6 +95,7 @@ pub(in crate::rules) fn advance(
     };
     if job.state.phase == Phase::Done {
         job.record_completion(txn)?;
+        notice::notify_successor(txn, (tenant, leaver), job.state)?;
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Creates, approves and declines access requests. A request does not reveal whether its target
 //! exists.
 
-use node_base::{Duration, Permission, Role, TenantId, Timestamp, UserId};
+use node_base::{Duration, Permission, Role, TenantId, Timestamp, UserId, feature};
 use raft_meta::access::{Viewer, id_text};
 use raft_meta::query::grant::{self, approvers};
 use raft_schema::caller::Scope;
@@ -127,7 +127,12 @@ pub(super) fn decline(txn: &mut Txn<'_>, (target, user): (Target, UserId)) -> Re
     let key = (txn.author()?.0, target, user);
     let request = pending(txn, key)?.ok_or(Refusal::NotFound(ResourceKind::AccessRequest))?;
     remove(txn, key)?;
-    notice::send(txn, Principal::User(user), target, NoticeKind::AccessDeclined)?;
+    let kind = if txn.level()? >= feature::DECLINED_REQUESTS {
+        NoticeKind::Declined { requested_at: request.requested_at, message: request.message }
+    } else {
+        NoticeKind::AccessDeclined
+    };
+    notice::send(txn, Principal::User(user), target, kind)?;
     record(txn, "access.declined", key, request.role)
 }
 

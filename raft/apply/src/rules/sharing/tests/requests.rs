@@ -37,10 +37,8 @@ fn the_owner_is_notified_once_and_approves_or_declines() {
     let approve = ApproveRequest { target, user, role: None, expires_at: None };
     assert_eq!(scene.run(bob, approve.clone()), Err(Refusal::PermissionDenied));
     scene.run(ann, DeclineRequest { target, user }).unwrap();
-    assert_eq!(
-        (scene.mask(user, file), scene.notices(user)),
-        (NONE, vec![NoticeKind::AccessDeclined])
-    );
+    assert_eq!(scene.mask(user, file), NONE);
+    assert!(matches!(&scene.notices(user)[..], [NoticeKind::Declined { message: Some(_), .. }]));
     assert_eq!(
         scene.run(ann, approve.clone()),
         Err(Refusal::NotFound(ResourceKind::AccessRequest))
