@@ -2,7 +2,8 @@
 //!
 //! Apply is deterministic: the same store, index and proposal give the same result on every node.
 //! Permissions, names, quotas and revisions are checked here, atomically with the write. A refused
-//! command only advances log time and records the refusal under its idempotency key.
+//! command only advances log time and records the refusal under its idempotency key. If a legal
+//! hold or a retention policy refused it, that is also audited.
 
 pub(crate) mod account_code;
 pub(crate) mod antivirus;
@@ -243,6 +244,11 @@ fn apply_to(
         }
         Ok(output)
     })?;
+    if let Err(refusal) = &outcome {
+        // The command keeps its own refusal, whatever becomes of the event.
+        txn.attempt(|txn| compliance::refused::audit_command(txn, &proposal.command, refusal))?
+            .unwrap_or_default();
+    }
     debug_assert!(
         outcome.clone().map_or(true, proposal.command.spec().is_output),
         "{outcome:?} is not the declared output of {:?}",

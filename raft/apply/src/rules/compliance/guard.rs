@@ -12,6 +12,7 @@ use raft_meta::query::tree::contents;
 use raft_schema::chain::Chain;
 use raft_schema::field;
 use raft_schema::outcome::Refusal;
+use raft_schema::table::acl::Target;
 use raft_schema::table::compliance::{ComplianceRefusal, ExpiryCursor, ExpiryCursors, RuleId};
 use raft_schema::table::conflict::{Conflicts, ItemConflicts, ShareConflicts};
 use raft_schema::table::item::{
@@ -57,7 +58,7 @@ pub(crate) fn require_unprotected(
 ) -> Result<(), Abort> {
     let Some(mut coverage) = Coverage::of(txn.reader(), txn.author()?.0)? else { return Ok(()) };
     let (refusal, _) = match chain.items.first() {
-        None => search(txn, &mut coverage, chain.share_id, None)?,
+        None => search(txn, &mut coverage, (chain.share_id, None), &mut None)?,
         Some((id @ ItemId::Folder(_), _)) if descendants == Descendants::Skip => {
             (upload_protection(txn, &mut coverage, *id)?, 1)
         }
@@ -74,7 +75,7 @@ fn examine(
     item: &Item,
 ) -> Result<(Option<Refusal>, usize), TableError> {
     match id {
-        ItemId::Folder(folder) => search(txn, coverage, item.share, Some(folder)),
+        ItemId::Folder(folder) => search(txn, coverage, (item.share, Some(folder)), &mut None),
         ItemId::File(_) => Ok((file_protection(txn, coverage, id, item)?, 1)),
     }
 }
@@ -131,7 +132,7 @@ pub(crate) fn file_protection(
 
 /// Returns the time of a file's newest content. The losing or undecided side of a conflict can be
 /// newer than the file's modification time.
-fn last_written(
+pub(super) fn last_written(
     tables: &dyn Reader,
     (tenant, file): (TenantId, FileId),
     item: &Item,
@@ -152,11 +153,33 @@ fn last_written(
     Ok(newest)
 }
 
+/// Returns the item that keeps a target from being purged. Returns `None` for a held upload whose
+/// item is not known.
+pub(super) fn find_protected(
+    txn: &Txn<'_>,
+    coverage: &mut Coverage,
+    target: Target,
+) -> Result<Option<ItemId>, TableError> {
+    let top = match target {
+        Target::Item(file @ ItemId::File(_)) => return Ok(Some(file)),
+        Target::Item(id @ ItemId::Folder(folder)) => {
+            let item = table::get::<Items>(txn.reader(), &(coverage.tenant, id))?;
+            let Some(item) = item else { return Ok(None) };
+            (item.share, Some(folder))
+        }
+        Target::Share(share) => (share, None),
+    };
+    let mut protected = None;
+    search(txn, coverage, top, &mut protected)?;
+    Ok(protected)
+}
+
+/// Sets `protected` to the item that causes the refusal, if there is one.
 fn search(
     txn: &Txn<'_>,
     coverage: &mut Coverage,
-    share: ShareId,
-    top: Parent,
+    (share, top): (ShareId, Parent),
+    protected: &mut Option<ItemId>,
 ) -> Result<(Option<Refusal>, usize), TableError> {
     let (tenant, mut open, mut seen) = (coverage.tenant, vec![top], 1);
     while let Some(folder) = open.pop() {
@@ -167,6 +190,7 @@ fn search(
             conflict_protection(txn, coverage, keys.into_iter().map(|key| key.2))?
         };
         if refusal.is_some() {
+            *protected = folder.map(ItemId::Folder);
             return Ok((refusal, seen));
         }
         let mut ids = contents(txn.reader(), tenant, share, folder, WALK_MAX - seen)?;
@@ -188,6 +212,7 @@ fn search(
             } else if let Some(refusal) =
                 file_protection(txn, coverage, id, &load(txn.reader(), tenant, id)?)?
             {
+                *protected = Some(id);
                 return Ok((Some(refusal), seen));
             }
         }

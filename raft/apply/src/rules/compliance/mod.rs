@@ -7,6 +7,7 @@ pub(crate) mod binding;
 pub(crate) mod guard;
 mod hold;
 mod policy;
+pub(crate) mod refused;
 #[cfg(test)]
 pub(crate) mod tests;
 

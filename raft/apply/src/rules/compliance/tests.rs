@@ -1,6 +1,7 @@
 //! What takes days or exact timing: expiry, jobs that meet a new hold, and random restores.
 
 mod paused;
+mod refusals;
 mod restores;
 
 use std::collections::BTreeMap;

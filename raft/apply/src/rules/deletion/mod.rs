@@ -33,7 +33,7 @@ use super::{Abort, Txn, job};
 use crate::rules::authorize;
 
 /// Items that a request checks for retention. The job checks all of them before it purges.
-const CHECKED_AT_REQUEST: usize = 20_000;
+pub(super) const CHECKED_AT_REQUEST: usize = 20_000;
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 
 impl From<DeletionRefusal> for Abort {

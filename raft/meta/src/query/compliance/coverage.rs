@@ -267,6 +267,28 @@ impl Coverage {
         }
         Ok((until > now).then_some(ComplianceRefusal::Retention { until }))
     }
+
+    /// Returns the rules behind the result of [`Self::protection`].
+    pub fn protecting_rules(
+        &mut self,
+        tables: &dyn Reader,
+        (id, item): (FileId, &Item),
+        modified_at: Timestamp,
+        now: Timestamp,
+    ) -> Result<Vec<RuleId>, TableError> {
+        let mut rules = Vec::new();
+        for rule in self.of_file(tables, id, item)?.into_keys() {
+            let protects = match self.rule(tables, rule)?.as_deref() {
+                Some(Rule::Hold(_)) => true,
+                Some(Rule::Policy(terms)) => {
+                    deadline(terms, item, modified_at, terms.minimum_days) > now
+                }
+                None => false,
+            };
+            rules.extend(protects.then_some(rule));
+        }
+        Ok(rules)
+    }
 }
 
 fn selects(tables: &dyn Reader, scope: &HoldItem, name: &str) -> Result<bool, TableError> {
