@@ -120,7 +120,7 @@ pub(super) fn edit(
     Ok(CommandOutput::Group(group))
 }
 
-/// Also deletes its share memberships and quota. Shares that it owns stay, to be transferred.
+/// Also deletes its share memberships and quota. Its shares pass to an administrator.
 pub(super) fn delete(txn: &mut Txn<'_>, group: GroupId) -> Result<CommandOutput, Abort> {
     authorize::require_provisioner(txn)?;
     let (tenant, row) = find(txn, group)?;
@@ -134,6 +134,7 @@ pub(super) fn destroy(
     row: Group,
 ) -> Result<CommandOutput, Abort> {
     super::provisioning::forget(txn, tenant, Principal::Group(group))?;
+    super::group_shares::hand_over(txn, tenant, group)?;
     let shares = shares_of(txn.reader(), tenant, group)?;
     let users = users_of(txn.reader(), tenant, group)?;
     let touched = affected_shares(txn.reader(), tenant, group)?;

@@ -5,6 +5,7 @@ pub(crate) mod account_link;
 mod directory_event;
 pub(crate) mod directory_sync;
 pub(crate) mod group;
+mod group_shares;
 mod language;
 pub(crate) mod provisioning;
 pub(crate) mod tenant;
