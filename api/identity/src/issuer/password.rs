@@ -73,6 +73,14 @@ impl KnownPassword {
     }
 }
 
+/// Where a right password leads.
+pub(crate) enum PasswordMatch {
+    /// With whether a code must follow.
+    One(KnownPassword, FactorStatus),
+    /// The user must choose among accounts in several tenants. No sign-in is recorded yet.
+    Several(Vec<KnownPassword>),
+}
+
 struct Candidate {
     tenant: TenantId,
     user: UserId,
@@ -80,6 +88,24 @@ struct Candidate {
     status: FactorStatus,
     /// The id of the directory entry that has the password.
     entry: Option<Vec<u8>>,
+    /// Whether the account is active, and may sign in with a password.
+    is_admitted: bool,
+}
+
+impl Candidate {
+    fn is_throttled(&self, now: Timestamp) -> bool {
+        let Password { failures, failed_at, .. } = self.password;
+        query::identity::throttled_until(failures, failed_at).is_some_and(|until| now < until)
+    }
+}
+
+/// The accounts that a typed password may be meant for.
+struct Comparison {
+    /// In lower case.
+    email: String,
+    now: Timestamp,
+    /// Each with whether its stored hash matches.
+    candidates: Vec<(Candidate, bool)>,
 }
 
 /// Returns the accounts with this address or user name that have a password, one per tenant.
@@ -92,7 +118,10 @@ fn candidates(tables: &dyn Reader, email: &str) -> Result<Vec<Candidate>, TableE
         let password = query::directory_sign_in::usable_password(tables, (tenant, user))?;
         let entry = query::directory_sign_in::entry_id(tables, (tenant, user))?;
         let status = query::second_factor::status(tables, (tenant, user))?;
-        found.extend(password.map(|password| Candidate { tenant, user, password, status, entry }));
+        let Some(password) = password else { continue };
+        let is_admitted = query::people::admit_user(tables, tenant, user)?.is_ok()
+            && !query::sign_in::must_use_provider(tables, (tenant, user))?;
+        found.push(Candidate { tenant, user, password, status, entry, is_admitted });
         if found.len() == TENANTS_MAX {
             break;
         }
@@ -213,7 +242,7 @@ fn note_throttled(ops: &Ops, email: String, client: &ClientInfo) {
 }
 
 impl OwnIssuer {
-    /// Returns the user with this address and password, and whether a code must follow.
+    /// Returns the accounts with this address and password.
     ///
     /// # Errors
     /// [`SignInError::Wrong`] also covers an unknown address, and a correct password that the
@@ -224,8 +253,32 @@ impl OwnIssuer {
         email: &str,
         password: &str,
         client: &ClientInfo,
-    ) -> Result<(KnownPassword, FactorStatus), SignInError> {
-        self.verify_password(ops, email, password, None, client).await
+    ) -> Result<PasswordMatch, SignInError> {
+        let comparison = self.compare(ops, email, password, None, client).await?;
+        let mut open = Vec::new();
+        for (candidate, is_match) in &comparison.candidates {
+            let is_usable = candidate.is_admitted && !candidate.is_throttled(comparison.now);
+            if *is_match && is_usable && candidate.entry.is_none() {
+                let phc = candidate.password.phc.clone();
+                open.push(KnownPassword { user: (candidate.tenant, candidate.user), phc });
+            }
+        }
+        if open.len() > 1 {
+            return Ok(PasswordMatch::Several(open));
+        }
+        let (known, status) = self.admit_first(ops, comparison, password, false, client).await?;
+        Ok(PasswordMatch::One(known, status))
+    }
+
+    /// Signs in to the account that the user has chosen from [`PasswordMatch::Several`].
+    pub(crate) async fn accept_choice(
+        ops: &Ops,
+        user: (TenantId, UserId),
+        client: &ClientInfo,
+    ) -> Result<FactorStatus, SignInError> {
+        let read = ops.read_linearizable(move |tables| query::second_factor::status(tables, user));
+        let status = read.await?;
+        Box::pin(accept(ops, user, &status, client)).await?.map_or(Ok(status), Err)
     }
 
     /// Checks the password of a signed-in user. Wrong guesses are throttled like sign-ins.
@@ -237,17 +290,18 @@ impl OwnIssuer {
         client: &ClientInfo,
     ) -> Result<(KnownPassword, FactorStatus), SignInError> {
         let row = grant::active_user(ops, user).await?.ok_or(SignInError::Suspended)?;
-        self.verify_password(ops, &row.email, password, Some(user), client).await
+        let comparison = self.compare(ops, &row.email, password, Some(user), client).await?;
+        self.admit_first(ops, comparison, password, true, client).await
     }
 
-    async fn verify_password(
+    async fn compare(
         &self,
         ops: &Ops,
         email: &str,
         password: &str,
         only: Option<(TenantId, UserId)>,
         client: &ClientInfo,
-    ) -> Result<(KnownPassword, FactorStatus), SignInError> {
+    ) -> Result<Comparison, SignInError> {
         let email = email.trim().to_lowercase();
         if email.len() > limits::EMAIL_MAX || password.len() > PASSWORD_MAX {
             return Err(SignInError::Wrong);
@@ -268,12 +322,24 @@ impl OwnIssuer {
         let phcs = found.iter().map(|candidate| candidate.password.phc.clone());
         let now = grant::now(ops).await?;
         let is_match = join_all(phcs.map(|phc| self.matches_hash(ops, password, phc))).await;
+        Ok(Comparison { email, now, candidates: found.into_iter().zip(is_match).collect() })
+    }
+
+    /// Returns the first account that accepts the password, and records the attempt.
+    async fn admit_first(
+        &self,
+        ops: &Ops,
+        Comparison { email, now, candidates }: Comparison,
+        password: &str,
+        is_signed_in: bool,
+        client: &ClientInfo,
+    ) -> Result<(KnownPassword, FactorStatus), SignInError> {
         let mut refused = SignInError::Wrong;
         let (mut wrong, mut has_match) = (Vec::new(), false);
-        for (candidate, is_match) in found.into_iter().zip(is_match) {
-            let Candidate { tenant, user, password: row, status, entry } = candidate;
-            let until = query::identity::throttled_until(row.failures, row.failed_at);
-            if until.is_some_and(|until| now < until) {
+        for (candidate, is_match) in candidates {
+            let is_throttled = candidate.is_throttled(now);
+            let Candidate { tenant, user, password: row, status, entry, .. } = candidate;
+            if is_throttled {
                 // Treated as a wrong password, so that the response does not reveal the account.
                 record_throttled(ops, (tenant, user), client);
                 continue;
@@ -281,7 +347,7 @@ impl OwnIssuer {
             let user = (tenant, user);
             let verdict = match &entry {
                 Some(entry) => {
-                    let typed = only.is_none().then(|| (email.clone(), client));
+                    let typed = (!is_signed_in).then(|| (email.clone(), client));
                     Box::pin(self.ask_directory(ops, user, entry, typed, password)).await?
                 }
                 None if is_match => PasswordVerdict::Right(None),

@@ -1,5 +1,6 @@
 //! The endpoints and pages of the built-in issuer.
 
+mod account_choice;
 mod account_code;
 mod authorize;
 mod consent;

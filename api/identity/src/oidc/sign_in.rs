@@ -6,13 +6,15 @@ use api_http::page::{alert, hidden};
 use api_ops::OpError;
 use api_ops::meta::Refusal;
 use api_ops::meta::command::audit::ClientInfo;
+use api_ops::meta::query::second_factor::FactorStatus;
 use http::StatusCode;
 use maud::{Markup, html};
 use serde::Deserialize;
 
-use super::account_code;
 use super::form::{SignInForm, own};
-use crate::issuer::password::{KnownPassword, SignInError};
+use super::{account_choice, account_code};
+use crate::issuer::OwnIssuer;
+use crate::issuer::password::{KnownPassword, PasswordMatch, SignInError};
 use crate::issuer::second_factor::ticket::Purpose;
 use crate::issuer::second_factor::{Challenge, CodeError, SecondFactors};
 use crate::state::IdentityState;
@@ -28,6 +30,8 @@ pub(super) struct Submission {
     /// Not empty if an earlier attempt on this form failed.
     retry: String,
     ticket: String,
+    /// The ticket of the account that the user has chosen among several.
+    account: String,
     pub(super) code: String,
     /// The button that leads to another step.
     pub(super) step: String,
@@ -84,6 +88,8 @@ pub(super) async fn advance(
     let factors = SecondFactors { issuer: own(state)?, ops: &state.ops, client };
     let progress = if account_code::is_for(form) {
         Box::pin(account_code::advance(factors, form)).await?
+    } else if !form.account.is_empty() {
+        Box::pin(check_choice(factors, form)).await?
     } else if form.ticket.is_empty() {
         Box::pin(check_password(factors, form)).await?
     } else {
@@ -115,11 +121,38 @@ async fn check_password(
 ) -> Result<Progress, OpError> {
     let SecondFactors { issuer, ops, client } = factors;
     match issuer.sign_in(ops, &form.email, &form.password, client).await {
-        Ok((known, status)) if status.needs_code() => {
-            ask_for_factor(factors, &known, status.factor.is_none()).await
+        Ok(PasswordMatch::One(known, status)) => finish_password(factors, known, &status).await,
+        Ok(PasswordMatch::Several(accounts)) => {
+            let fields = Box::pin(account_choice::fields(factors, &form.email, &accounts)).await?;
+            Ok(Progress::Form { status: StatusCode::OK, above: alert(""), fields })
         }
-        Ok((known, _)) => Ok(Progress::SignedIn(known)),
         Err(error) => reject_password(error, form),
+    }
+}
+
+async fn check_choice(factors: SecondFactors<'_>, form: &Submission) -> Result<Progress, OpError> {
+    let known = match factors.open(&form.account, Purpose::Choice).await {
+        Ok((_, known)) => known,
+        Err(CodeError::Op(error)) => return Err(error),
+        Err(error) => {
+            return Ok(password_form(StatusCode::UNAUTHORIZED, &form.email, &describe(&error)));
+        }
+    };
+    match OwnIssuer::accept_choice(factors.ops, known.user, factors.client).await {
+        Ok(status) => finish_password(factors, known, &status).await,
+        Err(error) => reject_password(error, form),
+    }
+}
+
+async fn finish_password(
+    factors: SecondFactors<'_>,
+    known: KnownPassword,
+    status: &FactorStatus,
+) -> Result<Progress, OpError> {
+    if status.needs_code() {
+        ask_for_factor(factors, &known, status.factor.is_none()).await
+    } else {
+        Ok(Progress::SignedIn(known))
     }
 }
 

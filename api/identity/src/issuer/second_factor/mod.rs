@@ -151,6 +151,13 @@ impl SecondFactors<'_> {
         Ticket { user: known.user, password: sha256(known.phc.as_bytes()), expires_at, setup }
     }
 
+    /// Returns the text with which a form chooses this account.
+    pub(crate) async fn seal_choice(self, known: &KnownPassword) -> Result<String, OpError> {
+        let expires_at = self.ops.world.wall().after(ticket::CHOICE_LIFETIME);
+        let ticket = Ticket { expires_at, ..self.new_ticket(known, false) };
+        ticket.seal(&self.issuer.secrets, Purpose::Choice).await
+    }
+
     pub(crate) async fn challenge(self, of: &Ticket, to: Purpose) -> Result<Challenge, OpError> {
         let ticket = of.seal(&self.issuer.secrets, to).await?;
         let Some(setup) = &of.setup else { return Ok(Challenge::Code { ticket }) };

@@ -10,6 +10,8 @@ use super::code::Key;
 use crate::sealed_text;
 
 pub(super) const LIFETIME: Duration = Duration::from_secs(15 * 60);
+/// A choice needs no code, so its ticket is as good as the password.
+pub(super) const CHOICE_LIFETIME: Duration = Duration::from_secs(3 * 60);
 const TICKET_MAX: usize = 4_096;
 
 /// What a ticket was issued for. It opens for nothing else.
@@ -17,6 +19,8 @@ const TICKET_MAX: usize = 4_096;
 pub(crate) enum Purpose {
     SignIn,
     Account,
+    /// One of several accounts with the same address and password.
+    Choice,
 }
 
 impl Purpose {
@@ -24,6 +28,7 @@ impl Purpose {
         match self {
             Self::SignIn => "sign-in ticket",
             Self::Account => "account ticket",
+            Self::Choice => "choice ticket",
         }
     }
 }
