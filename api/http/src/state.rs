@@ -3,7 +3,7 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
-use api_ops::Ops;
+use api_ops::{OpError, Ops};
 use node_world::World;
 
 use crate::metrics::Metrics;
@@ -34,6 +34,16 @@ impl HttpState {
     /// paths of cookies begin with it.
     pub fn path_prefix(&self) -> &str {
         proxy::path_prefix(&self.public_url)
+    }
+
+    /// Returns the start of every URL that is passed on to someone else, without a final slash.
+    /// Mail uses the same one.
+    ///
+    /// # Errors
+    /// If the metadata cannot be read.
+    pub async fn link_base(&self) -> Result<String, OpError> {
+        let stored = Box::pin(self.ops.mail().stored_link_base()).await?;
+        Ok(stored.as_deref().unwrap_or(&self.public_url).trim_end_matches('/').to_owned())
     }
 }
 

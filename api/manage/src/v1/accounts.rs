@@ -5,14 +5,16 @@
 use api_http::body_limit::BodyLimit;
 use api_http::error::ApiError;
 use api_http::extract::{JsonBody, Query, path_id, read_body};
+use api_http::limits::Cost;
 use api_http::routing::{Routes, route, routes};
 use api_identity::caller::Authenticated;
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::account_code::{GuestAccess, guest_access};
+use api_ops::meta::query::waiting_users::{self, WelcomeState};
 use api_ops::{Authority, Call};
 use api_types::v1::accounts::{
     CreateGuestSignInLink, GuestSignInLink, GuestSignInStatus, ImportEncodingQuery, SendWelcome,
-    UserImportQuery, UserImportReport, Welcome,
+    UserImportQuery, UserImportReport, WaitingUser, WaitingUserList, Welcome, WelcomeStatus,
 };
 use axum::Json;
 use axum::body::Body;
@@ -25,10 +27,13 @@ use crate::admin::accounts;
 use crate::state::ApiState;
 
 const NEXT_BYTES_MAX: usize = 512;
+/// As many as one import can create.
+const WAITING_USERS_MAX: usize = 20_000;
 
 pub(crate) fn routes() -> Routes<ApiState> {
     Routes::default()
         .routes(routes!(send_welcome))
+        .routes(Cost::LIST.of_api(routes!(list_waiting_users)))
         .routes(routes!(create_guest_sign_in_link))
         .routes(routes!(import_users))
 }
@@ -58,6 +63,39 @@ async fn send_welcome(
     Ok(uncached(accounts::welcome(&state, Authority::User(&call), account, delivery).await?))
 }
 
+/// List the users who cannot sign in yet
+///
+/// Lists the users who have no password and have never signed in, and everyone whose welcome mail
+/// was not delivered. The list is empty on a server that stores no passwords.
+#[route(get, path = "/admin/waiting-users", tag = "people",
+    responses((status = 200, description = "The waiting users.", body = WaitingUserList)))]
+async fn list_waiting_users(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<WaitingUserList>, ApiError> {
+    let now = state.world.wall();
+    let read =
+        state.ops.query(&call, move |tables, viewer| waiting_users::list(tables, viewer, now));
+    let (waiting, mut list) = (read.await?, WaitingUserList::default());
+    if state.identity.own().is_none() {
+        return Ok(Json(list));
+    }
+    list.total = waiting.len() as u64;
+    for found in waiting.into_iter().take(WAITING_USERS_MAX) {
+        let mut user = WaitingUser::default();
+        user.user_id = found.id.to_string();
+        user.email = found.email;
+        user.status = match found.state {
+            WelcomeState::NoLink => WelcomeStatus::NoLink,
+            WelcomeState::Mailed => WelcomeStatus::Mailed,
+            WelcomeState::PassedOn => WelcomeStatus::PassedOn,
+            WelcomeState::Undelivered => WelcomeStatus::Undelivered,
+        };
+        list.users.push(user);
+    }
+    Ok(Json(list))
+}
+
 /// Get a guest's sign-in link
 ///
 /// For a user who has shared something with the guest. On a server without mail, it creates a link
@@ -85,6 +123,7 @@ async fn create_guest_sign_in_link(
         return Ok(uncached(GuestSignInLink { status, url: None, expires_at: None }));
     }
     let (access, path) = state.ops.accounts().guest_link(&call, guest, next).await?;
+    let base = state.link_base().await?;
     Ok(uncached(GuestSignInLink {
         status: match access {
             GuestAccess::ByMail => GuestSignInStatus::ByMail,
@@ -92,7 +131,7 @@ async fn create_guest_sign_in_link(
             GuestAccess::Link => GuestSignInStatus::Link,
             GuestAccess::AskAdministrator => GuestSignInStatus::AskAdministrator,
         },
-        url: (access != GuestAccess::AskAdministrator).then(|| accounts::url(&state, &path)),
+        url: (access != GuestAccess::AskAdministrator).then(|| format!("{base}{path}")),
         expires_at: (access == GuestAccess::Link).then(|| accounts::link_expiry(&state)),
     }))
 }

@@ -77,6 +77,18 @@ impl MailOps<'_> {
         self.ops.state::<MailState>().setup.get_or_init(|| setup);
     }
 
+    /// Returns the address in links that an administrator has stored, unless the node's
+    /// `public_url` setting overrides it.
+    ///
+    /// # Errors
+    /// If the metadata cannot be read.
+    pub async fn stored_link_base(self) -> Result<Option<String>, OpError> {
+        if self.ops.state::<MailState>().setup.get().is_none_or(|it| it.is_public_url_fixed) {
+            return Ok(None);
+        }
+        Ok(self.ops.read_local(mail::active_server).await?.and_then(|server| server.public_url))
+    }
+
     /// # Errors
     /// If the caller is no super administrator.
     pub async fn server_status(self, call: &Call) -> Result<ServerStatus, OpError> {

@@ -33,6 +33,44 @@ pub struct Welcome {
     pub expires_at: Time,
 }
 
+/// What became of a user's newest welcome link.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum WelcomeStatus {
+    /// The user never had a link, or it has ended.
+    #[default]
+    NoLink,
+    /// The mail is queued, or the mail server has accepted it.
+    Mailed,
+    /// The link was created to be passed on.
+    PassedOn,
+    /// The mail server rejected the mail, or did not accept it in time.
+    Undelivered,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(skip_deserializing)]
+    Unknown,
+}
+
+/// A user who needs a welcome link, or has not used theirs.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct WaitingUser {
+    pub user_id: String,
+    pub email: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
+    pub status: WelcomeStatus,
+}
+
+/// The users who cannot sign in with a password yet, oldest first.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct WaitingUserList {
+    /// At most 20,000.
+    pub users: Vec<WaitingUser>,
+    pub total: u64,
+}
+
 /// A request for the link with which a guest signs in.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]

@@ -173,7 +173,7 @@ pub fn open_link(
     let Some(code) = codes.iter().find(|code| code.digest == digest) else { return Ok(None) };
     let is_active = |user| people::admit_user(tables, key.0, user).map(|reply| reply.is_ok());
     let is_valid = match code.kind {
-        CodeKind::Digits => false,
+        CodeKind::Digits | CodeKind::Undelivered => false,
         CodeKind::Verified => code_recipient(tables, key)?.is_some(),
         CodeKind::Welcome | CodeKind::FromAdministrator(None) => true,
         CodeKind::FromAdministrator(Some(user)) => {

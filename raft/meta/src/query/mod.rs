@@ -89,6 +89,7 @@ pub mod user_import;
 pub mod vectorization;
 pub mod version;
 pub mod visible_usage;
+pub mod waiting_users;
 pub mod webhook;
 #[cfg(test)]
 mod workload;

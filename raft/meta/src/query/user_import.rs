@@ -117,7 +117,11 @@ fn plan_account(
     Ok(RowChange { user, account, welcome, ..RowChange::default() })
 }
 
-fn awaits_password(tables: &dyn Reader, key: AccountKey, row: &User) -> Result<bool, TableError> {
+pub(super) fn awaits_password(
+    tables: &dyn Reader,
+    key: AccountKey,
+    row: &User,
+) -> Result<bool, TableError> {
     Ok(row.last_login_at.is_none()
         && !table::has::<Passwords>(tables, &key)?
         && account_code::built_in_account(tables, key)?.is_ok())

@@ -56,6 +56,9 @@ pub enum CodeKind {
     FromAdministrator(Option<UserId>),
     /// For the user who invited a guest to pass on.
     FromInviter(UserId),
+    /// A welcome link whose mail was not delivered. It opens nothing. Needs
+    /// `feature::WELCOME_RESULTS`.
+    Undelivered,
 }
 
 impl CodeKind {
@@ -67,7 +70,10 @@ impl CodeKind {
     pub const fn lifetime(self) -> Duration {
         match self {
             Self::Digits | Self::Verified => CODE_LIFETIME,
-            Self::Welcome | Self::FromAdministrator(_) | Self::FromInviter(_) => LINK_LIFETIME,
+            Self::Welcome
+            | Self::FromAdministrator(_)
+            | Self::FromInviter(_)
+            | Self::Undelivered => LINK_LIFETIME,
         }
     }
 }

@@ -38,6 +38,7 @@ struct OwnLink {
     item: TreeEntry,
     is_favorite: bool,
     creator: Account,
+    url: String,
 }
 
 pub(super) async fn list(request: AppRequest) -> Response {
@@ -45,7 +46,7 @@ pub(super) async fn list(request: AppRequest) -> Response {
 }
 
 pub(super) async fn read(Path(id): Path<String>, request: AppRequest) -> Response {
-    request.respond(numbered(&request, &id).await.map(|link| json!([present(&request, &link)])))
+    request.respond(numbered(&request, &id).await.map(|link| json!([present(&link)])))
 }
 
 /// The Android app shows why a new link was refused only with 403.
@@ -98,7 +99,7 @@ async fn list_links(request: &AppRequest) -> OcsResult {
         (Some(_), Some(target)) => own_links(request, Selector::Target(target)).await?,
         (Some(_), None) => Vec::new(),
     };
-    Ok(links.iter().map(|link| present(request, link)).collect())
+    Ok(links.iter().map(present).collect())
 }
 
 async fn create_link(request: &AppRequest) -> OcsResult {
@@ -123,7 +124,7 @@ async fn create_link(request: &AppRequest) -> OcsResult {
         )));
     }
     let id = ops.links().create_link(call, NewLink { root, share, kind, settings }).await?;
-    Ok(present(request, &single(request, Selector::Id(id)).await?))
+    Ok(present(&single(request, Selector::Id(id)).await?))
 }
 
 async fn update_link(request: &AppRequest, number: &str) -> OcsResult {
@@ -141,7 +142,7 @@ async fn update_link(request: &AppRequest, number: &str) -> OcsResult {
         }
         Box::pin(ops.links().update_link_with_kind(call, state.id, kind, change)).await?
     };
-    Ok(present(request, &single(request, Selector::Id(id)).await?))
+    Ok(present(&single(request, Selector::Id(id)).await?))
 }
 
 async fn latest_expiry(
@@ -168,6 +169,7 @@ async fn single(request: &AppRequest, selector: Selector) -> Result<OwnLink, Dav
 }
 
 async fn own_links(request: &AppRequest, selector: Selector) -> Result<Vec<OwnLink>, DavError> {
+    let base = request.state.link_base().await?;
     let links = request.state.ops.query(&request.call, move |tables, viewer| {
         let mut managed = Vec::new();
         let mut ids = match selector {
@@ -200,7 +202,8 @@ async fn own_links(request: &AppRequest, selector: Selector) -> Result<Vec<OwnLi
         let links = managed.into_iter().zip(roots).filter_map(|(link, root)| {
             let (item, is_favorite) =
                 (items.get(&Some(root))?.clone(), favorites.contains_key(&root));
-            Some(OwnLink { state: link.state, item, is_favorite, creator: creator.clone() })
+            let url = format!("{base}/share/{}", link.state.link.secrets.token);
+            Some(OwnLink { state: link.state, item, is_favorite, creator: creator.clone(), url })
         });
         Ok(links.collect())
     });
@@ -209,7 +212,7 @@ async fn own_links(request: &AppRequest, selector: Selector) -> Result<Vec<OwnLi
 
 /// The Android app needs `id` before `token` and `url`. The desktop client takes a string in
 /// `share_with` for a password, and older ones parse an expiry only at midnight.
-fn present(request: &AppRequest, own: &OwnLink) -> Value {
+fn present(own: &OwnLink) -> Value {
     let (link, entry, creator) = (&own.state.link, &own.item.entry, &own.creator);
     let password = link.settings.password.as_ref().map(|_| PASSWORD_PLACEHOLDER);
     let file_type = entry.file.as_ref().map(|file| media_type(&file.mime_type, &entry.name));
@@ -225,7 +228,7 @@ fn present(request: &AppRequest, own: &OwnLink) -> Value {
         "stime": link.created_at.millis() / 1_000,
         "expiration": own.state.expires_at.map(|end| link_settings::date(end) + " 00:00:00"),
         "token": link.secrets.token,
-        "url": request.url(&format!("/share/{}", link.secrets.token)),
+        "url": own.url,
         "password": password,
         "share_with": password,
         "label": link.settings.custom_name.as_deref().unwrap_or_default(),

@@ -23,12 +23,8 @@ use node_base::TenantId;
 use self::file::{FileRow, RowContent};
 use crate::state::ApiState;
 
-pub(crate) fn url(state: &ApiState, path: &str) -> String {
-    format!("{}{path}", state.public_url.trim_end_matches('/'))
-}
-
-fn link_url(state: &ApiState, key: LinkKey) -> String {
-    url(state, &welcome_path(&key.text(), None))
+fn link_url(base: &str, key: LinkKey) -> String {
+    format!("{base}{}", welcome_path(&key.text(), None))
 }
 
 pub(crate) fn link_expiry(state: &ApiState) -> Time {
@@ -62,11 +58,12 @@ pub(crate) async fn welcome(
     account: AccountKey,
     delivery: Delivery,
 ) -> Result<Welcome, ApiError> {
+    let base = state.link_base().await?;
     let key = state.ops.accounts().welcome(authority, account, delivery).await?;
     Ok(Welcome {
         user_id: account.1.to_string(),
         delivery: key.map_or(WelcomeDelivery::Mail, |_| WelcomeDelivery::Link),
-        url: key.map(|key| link_url(state, key)),
+        url: key.map(|key| link_url(&base, key)),
         expires_at: link_expiry(state),
     })
 }
@@ -88,6 +85,7 @@ pub(crate) async fn import(
         RowContent::Merged(_) | RowContent::Skipped(_) | RowContent::Invalid(_) => None,
     });
     let rows = rows.collect();
+    let base = state.link_base().await?;
     let outcomes = Box::pin(state.ops.accounts().import_users(importer, rows, delivery, dry_run));
     let mut outcomes = outcomes.await?.into_iter();
     let ignored_columns = file.ignored_columns;
@@ -104,7 +102,7 @@ pub(crate) async fn import(
                     change.groups_created.retain(|name| new_groups.insert(name.to_lowercase()));
                     report.groups_created.extend(change.groups_created.clone());
                     describe(&mut row, change, delivery);
-                    row.url = key.map(|key| link_url(state, key));
+                    row.url = key.map(|key| link_url(&base, key));
                 }
                 Err(refusal) => {
                     (row.result, row.makes_administrator) = (ImportRowResult::Failed, false);

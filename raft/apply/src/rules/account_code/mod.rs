@@ -1,6 +1,7 @@
 //! One-time codes and links for signing in or setting a password. Sends and guesses are limited
 //! cluster-wide, and each code works once. A link is mailed, or *passed on* by its issuer.
 
+mod delivery;
 mod import;
 #[cfg(test)]
 mod tests;
@@ -30,6 +31,8 @@ use super::belonging;
 use super::credential::{self, delegation};
 use super::people::user;
 use super::{Abort, Txn, identity, mail};
+
+pub(crate) use delivery::settle_welcome;
 
 /// The wrong guesses that end a code.
 const GUESSES_MAX: u8 = 5;
@@ -339,7 +342,7 @@ fn redeem_link(
     let link = link.ok_or(Refusal::Expired(Expired::Grant))?;
     let (method, sponsor, link_issuer) = match link.kind {
         CodeKind::Digits | CodeKind::Verified => ("mailed_code", None, None),
-        CodeKind::Welcome => ("mailed_link", None, None),
+        CodeKind::Welcome | CodeKind::Undelivered => ("mailed_link", None, None),
         CodeKind::FromAdministrator(user) => ("passed_on_link", user, None),
         CodeKind::FromInviter(user) => ("passed_on_link", Some(user), Some(user)),
     };
@@ -408,7 +411,11 @@ fn issue_link(txn: &mut Txn<'_>, key: AccountKey, link: NewLink) -> Result<bool,
             if !send(txn, (key, &row), MailContent::Account(content))? {
                 return Ok(false);
             }
-            let draft = Draft::info(Category::Admin, "user.welcome_sent", key.1, Vec::new());
+            let action = match txn.level()? {
+                ..feature::WELCOME_RESULTS => "user.welcome_sent",
+                _ => "user.welcome_queued",
+            };
+            let draft = Draft::info(Category::Admin, action, key.1, Vec::new());
             (codes::link_digest(secret), CodeKind::Welcome, draft)
         }
         NewLink::PassOn { digest } => {

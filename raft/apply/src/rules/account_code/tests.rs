@@ -4,6 +4,7 @@ use node_base::{Duration, Role, UserId, feature, sha256};
 use raft_meta::query;
 use raft_meta::query::account_code::{code_digest, link_digest};
 use raft_meta::query::user_import::{Importer, plan};
+use raft_meta::query::waiting_users::{self, WelcomeState};
 use raft_schema::caller::{Caller, Scopes, UserCaller};
 use raft_schema::command::account::{
     AccountChange, CodeOutcome, CreateGuestLink, CreateLink, ImportRow, ImportUsers, NewLink,
@@ -12,13 +13,14 @@ use raft_schema::command::account::{
 use raft_schema::command::audit::ClientInfo;
 use raft_schema::command::credential::{CreateAppPassword, NewCredential};
 use raft_schema::command::identity::SetPassword;
-use raft_schema::command::mail::SetSender;
+use raft_schema::command::mail::{DeliveryResult, SetSender, Settle};
 use raft_schema::command::people::{LinkAccount, SetSuspended, UpdateUser};
 use raft_schema::command::share::AddMember;
 use raft_schema::command::{TypedCommand, TypedOutput};
 use raft_schema::outcome::Refusal;
 use raft_schema::table;
 use raft_schema::table::account_code::{AccountMail, CODE_LIFETIME, LINK_LIFETIME};
+use raft_schema::table::audit::Events;
 use raft_schema::table::cluster::ActiveLevels;
 use raft_schema::table::mail::{MailAllowance, MailAllowances, MailContent, MailQueue};
 use raft_schema::table::people::{AdminRole, Principal};
@@ -337,4 +339,29 @@ fn an_import_follows_its_plan_and_sends_deferred_mail_when_repeated() {
     assert_eq!(planned, expected.map(|it| it.map(|it| it.0)));
     assert_eq!(import(&mut f, 0)[0], Some((Change::Unchanged, Welcome::Issued)));
     assert_eq!(import(&mut f, 0)[0], Some((Change::Unchanged, Welcome::NotNeeded)));
+}
+
+#[test]
+fn a_welcome_mail_counts_as_sent_only_after_the_server_has_accepted_it() {
+    for (result, action, state) in [
+        (DeliveryResult::Deferred, "user.welcome_queued", WelcomeState::Mailed),
+        (DeliveryResult::Sent, "user.welcome_sent", WelcomeState::Mailed),
+        (DeliveryResult::Rejected, "user.welcome_failed", WelcomeState::Undelivered),
+    ] {
+        let mut f = with_mail();
+        let (bob, root) = (f.bob, f.root);
+        f.allow_password(bob);
+        let state_of_bob = |f: &Fixture| {
+            let waiting = waiting_users::list(&f.tables, &f.viewer(root), f.now).unwrap();
+            waiting.into_iter().find(|user| user.id == bob).map(|user| user.state)
+        };
+        assert_eq!(state_of_bob(&f), Some(WelcomeState::NoLink));
+        run(&mut f, Some(root), CreateLink { user: bob, link: NewLink::Mail { secret: 1 } })
+            .unwrap();
+        let (key, _) = table::all::<MailQueue>(&f.tables, &()).unwrap().pop().unwrap();
+        run(&mut f, None, Settle { key, result }).unwrap();
+        let (_, event) = table::all::<Events>(&f.tables, &()).unwrap().pop().unwrap();
+        assert_eq!((event.action.as_str(), state_of_bob(&f)), (action, Some(state)));
+        assert_eq!(redeem(&mut f, bob, 1), state == WelcomeState::Mailed);
+    }
 }

@@ -65,6 +65,7 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &MailCommand) -> Result<CommandOut
         MailCommand::Settle { key, result } => {
             node?;
             super::notice::report_undelivered(txn, *key, *result)?;
+            super::account_code::settle_welcome(txn, *key, *result)?;
             settle(txn, *key, *result)?;
         }
     }
