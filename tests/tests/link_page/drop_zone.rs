@@ -1,4 +1,4 @@
-//! Folders in a drop zone, and the sender's name.
+//! Folders and batches in a drop zone, and the sender's name.
 
 use serde_json::{Value, json};
 
@@ -19,6 +19,22 @@ impl Browser<'_> {
         });
         let body = format!("{}--part--\r\n", parts.collect::<String>());
         self.post("/upload", "multipart/form-data; boundary=part", body).await
+    }
+
+    /// Sends a batch of files from Eve, by path and content.
+    async fn send_batch(&mut self, key: &str, files: &[(&str, &str)]) -> Reply {
+        let items: Vec<Value> = files.iter().map(|(path, _)| json!({ "path": path })).collect();
+        let items = json!(items).to_string();
+        let fields = [("sender_name", "Eve"), ("answer", "A-17"), BATCH, ("items", items.as_str())];
+        let parts = fields.into_iter().chain(files.iter().map(|(_, text)| ("content", *text)));
+        let parts = parts.map(|(name, value)| {
+            format!("--part\r\ncontent-disposition: form-data; name={name}\r\n\r\n{value}\r\n")
+        });
+        let body = format!("{}--part--\r\n", parts.collect::<String>());
+        let url = format!("{}/upload/batch", self.url.replace("/share/", "/api/v1/external/"));
+        let request = self.owner.http.post(url).header("idempotency-key", key);
+        let request = request.header("content-type", "multipart/form-data; boundary=part");
+        self.send(request.body(body)).await
     }
 }
 
@@ -96,8 +112,10 @@ async fn a_time_applies_to_one_file(owner: &Owner) {
     let mut browser = Browser::open(owner, "dated", "UPLOAD", json!({})).await;
     let time = ("client_modified_at", "2020-02-03T04:05:06.007Z");
     let skipped = ("nested_file", "d/.DS_Store");
-    let fields = [time, ("file", "a"), ("file", "b"), time, skipped, ("file", "c")];
-    browser.send_fields(&fields).await.shows(200, "3 files received");
+    let lock = ("file", "~$a.docx");
+    let fields = [time, ("file", "a"), ("file", "b"), time, skipped, ("file", "c"), lock];
+    let reply = browser.send_fields(&fields).await;
+    reply.shows(200, "3 files received").shows(200, "left out: .DS_Store, ~$a.docx");
     let items = children(owner, "dated").await;
     let dated = items.iter().filter(|item| item["client_modified_at"] == time.1);
     assert_eq!(dated.filter_map(|item| item["name"].as_str()).collect::<Vec<_>>(), ["a"]);
@@ -128,8 +146,7 @@ async fn retry_and_refused_names(owner: &Owner) {
     assert_eq!(names(owner, "again/B").await, "\"hi\" 5%25.txt");
     for path in ["C/..", "../a.txt"] {
         let reply = browser.send_fields(&[("nested_file", path)]).await;
-        // The script's messages are on every page.
-        assert_eq!(reply.shows(422, "role=\"alert\"").text.matches("Rename the file").count(), 2);
+        reply.shows(422, "role=\"alert\"").shows(422, "Rename the file");
     }
 }
 
@@ -163,4 +180,51 @@ async fn an_answer_is_stored_with_the_files_if_the_link_asks_a_question() {
             "{path}"
         );
     }
+}
+
+#[tokio::test]
+async fn each_file_of_a_batch_has_its_own_result_and_a_retry_doubles_none() {
+    let owner = Owner::start(|_| {}).await;
+    owner.put(&[("in/own.txt", ""), ("in/A/own.txt", "")]).await;
+    let limits = json!({ "max_file_size": 5, "allowed_extensions": ["txt"] });
+    let mut browser = Browser::open(&owner, "in", "UPLOAD", limits).await;
+    let link = format!("/external/links/{}", browser.link["id"].as_str().expect("an id"));
+    owner.send("PUT", &format!("{link}/question"), Some(json!({ "question": "Order?" }))).await;
+    let files = [
+        ("own.txt", "mine"),
+        ("A/B/one.txt", "one"),
+        ("Large/large.txt", "123456"),
+        (".DS_Store", "x"),
+        ("A/run.exe", "x"),
+        ("../up.txt", "x"),
+        ("A/two.txt", ""),
+    ];
+    let first = browser.send_batch("0123456789abcdef", &files).await;
+    assert_eq!(first.status, 200, "{}", first.text);
+    let body: Value = serde_json::from_str(&first.text).expect("JSON");
+    let results = body["results"].as_array().expect("a list").iter();
+    let outcomes: Vec<_> = results.map(|it| json!([it["received"], it["error"]["code"]])).collect();
+    let expected = json!([
+        [true, null],
+        [true, null],
+        [false, "PAYLOAD_TOO_LARGE"],
+        [false, null],
+        [false, "VALIDATION"],
+        [false, "VALIDATION"],
+        [true, null],
+    ]);
+    assert_eq!(json!(outcomes), expected);
+    assert_eq!(body["results"][5]["error"]["reason"], "invalid_name");
+    assert!(!first.text.contains("(2)"), "the visitor learns which names are taken");
+    assert_eq!(browser.send_batch("0123456789abcdef", &files).await.text, first.text);
+    assert_eq!(browser.send_batch("0123456789abcdef", &files[..1]).await.status, 422);
+    let folder = [("sender_name", "Eve"), BATCH, ("folder", "A/C")];
+    browser.send_fields(&folder).await.shows(200, "received");
+    assert_eq!(names(&owner, "in").await, "A, A (2), own (2).txt, own.txt");
+    assert_eq!(names(&owner, "in/A (2)").await, "B, C, two.txt");
+    let stored = &children(&owner, "in/A (2)/B").await[0];
+    assert_eq!(stored["sender"]["name"], "Eve");
+    assert_eq!(stored["attributes"]["request_answer"], "A-17");
+    let log = owner.api.json(&format!("{link}/sessions")).await.to_string();
+    assert_eq!(log.matches("/A (2)/B/one.txt").count(), 1, "{log}");
 }

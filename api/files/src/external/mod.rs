@@ -2,6 +2,7 @@
 //!
 //! `key` is a link's token or its short code. Error messages are written for visitors.
 
+mod batch;
 mod gallery;
 mod rendition;
 mod routes;
@@ -41,7 +42,7 @@ pub use gallery::{Position, is_media, thumbnail};
 pub use rendition::{rendition, rendition_page};
 pub(crate) use routes::routes;
 pub use transfer::content;
-pub use upload::{DROP_ZONE_FILES_MAX, SYSTEM_NAMES, upload};
+pub use upload::{DROP_ZONE_FILES_MAX, FormSource, Received, SYSTEM_NAMES, upload};
 pub use view_only::{is_rendered_only, lacks_stand_in};
 
 const COOKIE: &str = "scaidrive_link";

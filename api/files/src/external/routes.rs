@@ -2,22 +2,23 @@
 
 use api_http::body_limit::BodyLimit;
 use api_http::error::ApiError;
-use api_http::extract::{Query, parse_json, read_body};
+use api_http::extract::{Query, idempotency_key, parse_json, read_body};
 use api_http::form::Form;
 use api_http::limits::Cost;
 use api_http::response::Created;
 use api_http::routing::{Routes, route, routes};
 use api_types::v1::links::{
-    LinkContentQuery, LinkCredentials, LinkInfo, LinkItemList, LinkItemsQuery, LinkSession,
-    LinkUploadForm, LinkUploadResult,
+    LinkBatchItem, LinkBatchResult, LinkContentQuery, LinkCredentials, LinkInfo, LinkItemList,
+    LinkItemsQuery, LinkSession, LinkUploadForm, LinkUploadResult,
 };
+use api_types::v1::reason::ItemResults;
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use http::{HeaderMap, Method, StatusCode};
 
-use super::Visitor;
+use super::{FormSource, Visitor};
 use crate::state::FileState;
 
 pub(crate) fn routes() -> Routes<FileState> {
@@ -27,6 +28,7 @@ pub(crate) fn routes() -> Routes<FileState> {
         .routes(Cost::LIST.for_visitors().of_api(routes!(list_link_items)))
         .routes(Cost::CONTENT.for_visitors().of_api(routes!(get_link_content)))
         .routes(Cost::CONTENT.for_visitors().of_api(routes!(upload_to_link)))
+        .routes(Cost::CONTENT.for_visitors().of_api(routes!(upload_batch_to_link)))
 }
 
 /// Describe a link to a visitor
@@ -133,6 +135,49 @@ async fn upload_to_link(
     headers: HeaderMap,
     form: Form,
 ) -> Result<Created<LinkUploadResult>, ApiError> {
-    let key = api_http::extract::idempotency_key(&headers)?;
-    Ok(Created(super::upload(&state, &visitor, &token, key, form).await?))
+    let source = FormSource::Api { idempotency_key: idempotency_key(&headers)? };
+    let received = super::upload(&state, &visitor, &token, source, form).await?;
+    Ok(Created(LinkUploadResult { files: received.files }))
+}
+
+/// The multipart form of a batch for a drop zone, with its parts in this order.
+#[derive(utoipa::ToSchema)]
+#[allow(dead_code, reason = "it only describes the form")]
+struct LinkBatchForm {
+    /// The sender's name, of at most 80 characters.
+    sender_name: Option<String>,
+    /// The answer to the link's question, of at most 200 characters.
+    answer: Option<String>,
+    /// A random text of 16 to 128 bytes. Requests with the same text and sender add to the same
+    /// folders, also those for single files.
+    batch: Option<String>,
+    /// The files as a JSON array of at most 1 MiB.
+    #[schema(max_items = 1000)]
+    items: Vec<LinkBatchItem>,
+    /// One part per item with its content, in the order of `items`.
+    #[schema(value_type = Vec<String>, format = Binary)]
+    content: Vec<Vec<u8>>,
+}
+
+/// Upload many small files to a drop zone
+///
+/// Takes up to 1,000 files and 64 MiB. Each file gets its own result, and the accepted files are
+/// committed together. Taken names and the link's limits apply as for a single file. System files,
+/// such as `.DS_Store`, are skipped.
+///
+/// With a random `Idempotency-Key` of at least 16 characters, a retry within 24 hours gets the
+/// first results and stores no file twice.
+#[route(post, path = "/external/{token}/upload/batch", tag = "links", security(()),
+    request_body(content = LinkBatchForm, content_type = "multipart/form-data"),
+    responses((status = 200, description = "One result per file.",
+        body = api_types::v1::links::LinkBatchResults)))]
+async fn upload_batch_to_link(
+    State(state): State<FileState>,
+    Path(token): Path<String>,
+    visitor: Visitor,
+    headers: HeaderMap,
+    form: Form,
+) -> Result<Json<ItemResults<LinkBatchResult>>, ApiError> {
+    let upload = super::batch::upload(&state, &visitor, &token, idempotency_key(&headers)?, form);
+    Ok(Json(Box::pin(upload).await?))
 }

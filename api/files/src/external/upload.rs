@@ -8,9 +8,10 @@ use api_http::form::{Form, Part};
 use api_ops::links::DropZone;
 use api_ops::meta::table::link::Action;
 use api_types::v1::error::{Detail, ErrorCode};
-use api_types::v1::links::{LinkUploadResult, LinkUploadedFile};
+use api_types::v1::links::LinkUploadedFile;
 use futures_util::future::BoxFuture;
 use node_base::Timestamp;
+use node_base::limits::NAME_MAX;
 
 use super::{Visitor, visit, visitor_error};
 use crate::state::FileState;
@@ -45,7 +46,7 @@ pub const SYSTEM_NAMES: [&str; 17] = [
     "system volume information",
 ];
 
-fn is_system_name(name: &str) -> bool {
+pub(super) fn is_system_name(name: &str) -> bool {
     let name = name.to_lowercase();
     SYSTEM_NAMES.iter().any(|pattern| match pattern.split_once('*') {
         Some((start, end)) => name.strip_prefix(start).is_some_and(|rest| rest.ends_with(end)),
@@ -63,6 +64,64 @@ fn split_path(path: &str) -> (Vec<String>, bool) {
     (kept, is_complete)
 }
 
+/// Who sends a form.
+#[derive(Debug, Clone, Copy)]
+pub enum FormSource<'a> {
+    /// A program. A file outside of folders is stored whatever its name.
+    Api { idempotency_key: Option<&'a str> },
+    /// The link's page in a browser without JavaScript.
+    Page,
+}
+
+/// What a drop zone did with a form.
+#[derive(Debug, Default)]
+pub struct Received {
+    pub files: Vec<LinkUploadedFile>,
+    /// The names of the system files that were skipped.
+    pub skipped: Vec<String>,
+}
+
+/// Admits a visitor's request to a drop zone.
+pub(super) async fn open(
+    state: &FileState,
+    visitor: &Visitor,
+    key: &str,
+    idempotency_key: Option<&str>,
+) -> Result<DropZone, ApiError> {
+    let visit = visit(state, visitor, key, Action::Upload, None).await?;
+    let mut zone = DropZone::open(visit).map_err(|error| visitor_error(state, error))?;
+    // Visitors share a link's keys, so a short one could also be another visitor's.
+    if let Some(retry_key) = idempotency_key.filter(|it| it.len() >= *BATCH_BYTES.start()) {
+        zone.set_idempotency_key(retry_key).await.map_err(|error| visitor_error(state, error))?;
+    }
+    Ok(zone)
+}
+
+/// Applies a field that concerns all files after it, and ignores any other.
+pub(super) async fn set_field(
+    state: &FileState,
+    zone: &mut DropZone,
+    part: Part<'_>,
+) -> Result<(), ApiError> {
+    let field = part.name().to_owned();
+    if !["sender_name", "answer", "batch"].contains(&field.as_str()) {
+        return Ok(());
+    }
+    let text = part.text().await?;
+    match field.as_str() {
+        "sender_name" => zone.set_sender(&text).map_err(|error| visitor_error(state, error)),
+        "answer" => zone.set_answer(&text).await.map_err(|error| visitor_error(state, error)),
+        _ if BATCH_BYTES.contains(&text.len()) => {
+            zone.set_batch(text);
+            Ok(())
+        }
+        _ => {
+            let rule = format!("must have {} to {} bytes", BATCH_BYTES.start(), BATCH_BYTES.end());
+            Err(ApiError::invalid("body", &["batch"], rule))
+        }
+    }
+}
+
 /// Stores the files and folders of a form in a drop zone, one after the other. Those before a
 /// refused one stay stored, and the error says so.
 ///
@@ -72,26 +131,31 @@ pub fn upload<'a>(
     state: &'a FileState,
     visitor: &'a Visitor,
     key: &'a str,
-    idempotency_key: Option<&'a str>,
+    source: FormSource<'a>,
     form: Form,
-) -> BoxFuture<'a, Result<LinkUploadResult, ApiError>> {
+) -> BoxFuture<'a, Result<Received, ApiError>> {
     Box::pin(async move {
-        let visit = visit(state, visitor, key, Action::Upload, None).await?;
-        let mut zone = DropZone::open(visit).map_err(|error| visitor_error(state, error))?;
-        // Visitors share a link's keys, so a short one could also be another visitor's.
-        if let Some(retry_key) = idempotency_key.filter(|it| it.len() >= *BATCH_BYTES.start()) {
-            zone.set_idempotency_key(retry_key)
-                .await
-                .map_err(|error| visitor_error(state, error))?;
-        }
-        let mut receiver =
-            Receiver { state, zone, files: Vec::new(), has_folders: false, modified_at: None };
-        match Box::pin(receiver.receive(form)).await {
-            Ok(()) if receiver.files.is_empty() && !receiver.has_folders => {
+        let (idempotency_key, is_page) = match source {
+            FormSource::Api { idempotency_key } => (idempotency_key, false),
+            FormSource::Page => (None, true),
+        };
+        let zone = Box::pin(open(state, visitor, key, idempotency_key)).await?;
+        let mut receiver = Receiver {
+            state,
+            zone,
+            is_page,
+            received: Received::default(),
+            has_folders: false,
+            modified_at: None,
+        };
+        let outcome = Box::pin(receiver.receive(form)).await;
+        let Receiver { received, has_folders, .. } = receiver;
+        match outcome {
+            Ok(()) if received.files.is_empty() && received.skipped.is_empty() && !has_folders => {
                 Err(ApiError::invalid("body", &["file"], "is required"))
             }
-            Ok(()) => Ok(LinkUploadResult { files: receiver.files }),
-            Err(error) => Err(mention_received(error, &receiver.files)),
+            Ok(()) => Ok(received),
+            Err(error) => Err(mention_received(error, &received.files)),
         }
     })
 }
@@ -99,7 +163,8 @@ pub fn upload<'a>(
 struct Receiver<'a> {
     state: &'a FileState,
     zone: DropZone,
-    files: Vec<LinkUploadedFile>,
+    is_page: bool,
+    received: Received,
     has_folders: bool,
     /// The time that the form gave for its next file.
     modified_at: Option<Timestamp>,
@@ -116,15 +181,6 @@ impl Receiver<'_> {
             }
             let (field, file_name) = (part.name().to_owned(), part.file_name().map(str::to_owned));
             match (field.as_str(), file_name) {
-                ("sender_name", None) => {
-                    let name = part.text().await?;
-                    self.zone.set_sender(&name).map_err(|it| visitor_error(self.state, it))?;
-                }
-                ("answer", None) => {
-                    let (state, answer) = (self.state, part.text().await?);
-                    self.zone.set_answer(&answer).await.map_err(|it| visitor_error(state, it))?;
-                }
-                ("batch", None) => self.set_batch(part.text().await?)?,
                 ("client_modified_at", None) => {
                     self.modified_at = Some(id("body", &field, &part.text().await?)?);
                 }
@@ -132,29 +188,37 @@ impl Receiver<'_> {
                 ("nested_file", Some(path)) => match split_path(&path) {
                     (names, true) => Box::pin(self.add_file(names, part)).await?,
                     (folders, false) => {
-                        self.modified_at = None;
+                        let name = path.rsplit('/').find(|name| is_system_name(name));
                         self.add_folder(folders).await?;
-                        Box::pin(part.discard(&mut skipped_bytes)).await?;
+                        self.skip(name, part, &mut skipped_bytes).await?;
                     }
                 },
                 // Some browsers send the whole path of a file that was chosen by itself.
                 (_, Some(path)) => {
                     let name = path.rsplit(['/', '\\']).next().filter(|name| !name.is_empty());
+                    if self.is_page && name.is_some_and(is_system_name) {
+                        self.skip(name, part, &mut skipped_bytes).await?;
+                        continue;
+                    }
                     Box::pin(self.add_file(Vec::from_iter(name.map(str::to_owned)), part)).await?;
                 }
-                (_, None) => {}
+                (_, None) => Box::pin(set_field(self.state, &mut self.zone, part)).await?,
             }
         }
         Ok(())
     }
 
-    fn set_batch(&mut self, key: String) -> Result<(), ApiError> {
-        if !BATCH_BYTES.contains(&key.len()) {
-            let rule = format!("must have {} to {} bytes", BATCH_BYTES.start(), BATCH_BYTES.end());
-            return Err(ApiError::invalid("body", &["batch"], rule));
-        }
-        self.zone.set_batch(key);
-        Ok(())
+    async fn skip(
+        &mut self,
+        name: Option<&str>,
+        part: Part<'_>,
+        skipped_bytes: &mut u64,
+    ) -> Result<(), ApiError> {
+        self.modified_at = None;
+        self.received
+            .skipped
+            .extend(name.map(|name| name.chars().take(NAME_MAX).collect::<String>()));
+        Box::pin(part.discard(skipped_bytes)).await
     }
 
     async fn add_folder(&mut self, names: Vec<String>) -> Result<(), ApiError> {
@@ -175,7 +239,7 @@ impl Receiver<'_> {
         let refuse = |error| visitor_error(state, error);
         let modified_at = self.modified_at.take();
         let Some(name) = names.pop() else { return Ok(()) };
-        if self.files.len() == DROP_ZONE_FILES_MAX {
+        if self.received.files.len() == DROP_ZONE_FILES_MAX {
             return Err(too_many(DROP_ZONE_FILES_MAX, "files"));
         }
         let mut upload = self.zone.upload(names, &name, modified_at).await.map_err(refuse)?;
@@ -183,7 +247,7 @@ impl Receiver<'_> {
             upload.push(&bytes).await.map_err(refuse)?;
         }
         let size = upload.commit().await.map_err(refuse)?;
-        self.files.push(LinkUploadedFile { name: path, size });
+        self.received.files.push(LinkUploadedFile { name: path, size });
         Ok(())
     }
 }

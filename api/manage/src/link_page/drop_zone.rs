@@ -1,10 +1,13 @@
 //! The page of an UPLOAD link.
 
-use api_files::external;
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use api_files::external::{self, FormSource};
 use api_http::error::ApiError;
 use api_http::form::Form;
 use api_http::language::{self, Language, tr, tr_count, tr_html, tr_with};
-use api_http::page::{Icon, alert};
+use api_http::page::{Icon, InlineSource, Page, alert};
 use api_ops::links::{QUESTION_CHARS_MAX, SENDER_NAME_MAX};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::links::{LinkInfo, LinkType};
@@ -13,7 +16,14 @@ use http::StatusCode;
 use maud::{Markup, html};
 use serde_json::{Map, json};
 
-use super::{Visit, message, rename_advice, respond, view};
+use super::{Visit, message, respond, view};
+
+/// The system files that a page names. Its script has the same limit.
+const NAMES_SHOWN_MAX: usize = 5;
+
+static SCRIPT: LazyLock<InlineSource> = LazyLock::new(|| {
+    InlineSource::new(concat!(include_str!("script.js"), include_str!("drop_zone.js")).to_owned())
+});
 
 pub(super) async fn show(visit: &Visit, info: &LinkInfo) -> Result<Response, ApiError> {
     page(visit, info, StatusCode::OK, "").await
@@ -42,11 +52,13 @@ async fn page(
         (alert(error))
         (form(visit, info, question.as_deref()))
         p.muted #upload-status role="status" { (tr("Other visitors cannot see what you upload.")) }
+        p.muted #left-out aria-live="polite" {}
         ul.items.uploads aria-label=(tr("Your files")) {}
+        p.muted #unlisted {}
         template #upload-row { (row_template()) }
         (view::terms(info))
     };
-    Ok(respond(status, heading, false, &content))
+    Ok(Page { title: heading, script: Some(&SCRIPT), ..Page::default() }.respond(status, &content))
 }
 
 fn form(visit: &Visit, info: &LinkInfo, question: Option<&str>) -> Markup {
@@ -118,7 +130,14 @@ fn script_text() -> String {
         "wrongType": tr("Only these file types are accepted: {types}"),
         "needsName": tr("Enter your name, then choose Upload."),
         "needsAnswer": tr("Answer the question, then choose Upload."),
-        "rename": rename_advice(),
+        "rename": tr("Rename"),
+        "fileName": tr("The name “{name}” cannot be used."),
+        "folderName": tr("The name of the folder “{name}” cannot be used."),
+        "nameAdvice": tr("Choose a short name of letters and digits."),
+        "several": tr("{name} and {count} more"),
+        "unlisted": tr("Other files that were not received: {count}"),
+        "leftOut": tr("System files that were left out: {names}"),
+        "unreadableFile": tr("The file has changed or cannot be read. Choose it again."),
         "emptyFolder": tr("Empty folder"),
         "unreadable": tr("The folder {name} cannot be read."),
     });
@@ -139,15 +158,19 @@ fn row_template() -> Markup {
                 span.size {}
                 button.text-button type="button" {}
             }
+            form.rename hidden {
+                input type="text" required aria-label=(tr("New name"));
+                button { (tr("Upload")) }
+            }
         }
     }
 }
 
 /// Receives the form of a browser without JavaScript.
 pub(super) async fn receive(visit: Visit, form: Form) -> Result<Response, ApiError> {
-    let upload = external::upload(&visit.state, &visit.visitor, &visit.key, None, form);
-    let received = match upload.await {
-        Ok(received) => received.files,
+    let upload = external::upload(&visit.state, &visit.visitor, &visit.key, FormSource::Page, form);
+    let (received, skipped) = match upload.await {
+        Ok(received) => (received.files, received.skipped),
         Err(error) if error.lacks_key => return Err(error),
         Err(error) => {
             let info = visit.info().await?;
@@ -167,6 +190,7 @@ pub(super) async fn receive(visit: Visit, form: Form) -> Result<Response, ApiErr
     let content = html! {
         .badge.success { (Icon::Check) }
         h1 { (heading) }
+        @if !skipped.is_empty() { p.muted { (left_out(&skipped)) } }
         ul.items.uploads {
             @for file in &received {
                 li.received { .item {
@@ -179,4 +203,11 @@ pub(super) async fn receive(visit: Visit, form: Form) -> Result<Response, ApiErr
         .actions { a.button.secondary href=(visit.base) { (tr("Send more files")) } }
     };
     Ok(respond(StatusCode::OK, &heading, false, &content))
+}
+
+fn left_out(skipped: &[String]) -> String {
+    let distinct: BTreeSet<&str> = skipped.iter().map(String::as_str).collect();
+    let more = (distinct.len() > NAMES_SHOWN_MAX).then_some("…");
+    let shown: Vec<&str> = distinct.into_iter().take(NAMES_SHOWN_MAX).chain(more).collect();
+    tr_with("System files that were left out: {names}", &[("names", &shown.join(", "))])
 }

@@ -205,15 +205,13 @@ fn respond(status: StatusCode, title: &str, is_wide: bool, content: &Markup) -> 
 /// Returns an error's message as text for a visitor.
 fn message(error: &ApiError) -> String {
     if error.reason.name == INVALID_NAME {
-        return rename_advice().to_owned();
+        let advice =
+            tr("This name cannot be used. Rename the file or folder with a short name of \
+            letters and digits, and send it again.");
+        return advice.to_owned();
     }
     translate_with_sender(error)
         .unwrap_or_else(|| translate_error(error.code, &english_message(error)))
-}
-
-fn rename_advice() -> &'static str {
-    tr("This name cannot be used. Rename the file or folder with a short name of letters and \
-        digits, and send it again.")
 }
 
 fn english_message(error: &ApiError) -> String {

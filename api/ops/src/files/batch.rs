@@ -8,6 +8,7 @@ use node_base::{Sha256, ShareId, limits};
 use node_world::Task;
 use raft_meta::Refusal;
 use raft_meta::command::item::CommitFiles;
+use raft_meta::command::link::DropFiles;
 use raft_meta::command::{BatchFile, BatchTarget, ParentRef, attribute};
 use raft_meta::outcome::{BatchResult, BatchStatus, Invalid};
 use raft_meta::table::attribute::AttributePatch;
@@ -41,11 +42,21 @@ pub struct BatchItem {
     pub details: FileDetails,
 }
 
+/// Where the paths of a batch start.
+enum BatchRoot {
+    Share(ShareId),
+    /// The caller's drop zone, with the fields of [`DropFiles`].
+    DropZone {
+        batch: Sha256,
+        answer: AttributePatch,
+    },
+}
+
 /// Files that are received one after the other and committed together.
 pub struct FileBatch {
     ops: Ops,
     call: Call,
-    share: ShareId,
+    root: BatchRoot,
     ticket: Ticket,
     /// Received small files whose write has not started.
     group: Vec<(BatchItem, Bytes)>,
@@ -82,11 +93,24 @@ pub struct BatchFileWrite<'a> {
 impl Files<'_> {
     /// Starts a batch of files in a share. Permissions are checked per file by the commit.
     pub async fn write_batch(&self, share: ShareId) -> Result<FileBatch, OpError> {
+        self.start_batch(BatchRoot::Share(share)).await
+    }
+
+    /// The same for a visitor of a drop zone.
+    pub(crate) async fn write_dropped_batch(
+        &self,
+        batch: Sha256,
+        answer: AttributePatch,
+    ) -> Result<FileBatch, OpError> {
+        self.start_batch(BatchRoot::DropZone { batch, answer }).await
+    }
+
+    async fn start_batch(&self, root: BatchRoot) -> Result<FileBatch, OpError> {
         let start = async {
             Ok(FileBatch {
                 ops: self.ops.clone(),
                 call: self.call.clone(),
-                share,
+                root,
                 ticket: self.ops.lease.ticket_for(self.call.user()),
                 group: Vec::new(),
                 group_bytes: 0,
@@ -163,8 +187,11 @@ impl FileBatch {
     /// Checks a received file against the limits of a batch, and counts its attributes.
     fn admit(&mut self, item: &BatchItem, size: u64) -> Result<(), Refusal> {
         if size > BATCH_FILE_MAX {
-            let rule =
-                format!("a file of more than {BATCH_FILE_MAX} bytes needs an upload session");
+            let remedy = match self.root {
+                BatchRoot::Share(_) => "an upload session",
+                BatchRoot::DropZone { .. } => "a request of its own",
+            };
+            let rule = format!("a file of more than {BATCH_FILE_MAX} bytes needs {remedy}");
             return Err(Refusal::invalid("content", Invalid::Rule(rule)));
         }
         let total = self.attribute_bytes + item.details.attributes.check()?;
@@ -226,17 +253,15 @@ impl FileBatch {
     pub async fn commit(mut self, request: &[u8]) -> Result<Vec<BatchResult>, OpError> {
         self.write_group();
         self.settle(0).await?;
-        let Self {
-            ops, call, share, ticket, files, patches, uncommitted, rejected, hashes, ..
-        } = self;
+        let Self { ops, call, root, ticket, files, patches, uncommitted, rejected, hashes, .. } =
+            self;
         let mut results = Vec::new();
         if !files.is_empty() {
-            let command = CommitFiles { place: ParentRef { share, parent: None }, files };
             let call = call.with_body_digest(node_base::sha256(&[request, &hashes].concat()));
             let commit = {
                 let (ops, call) = (ops.clone(), call.clone());
                 async move {
-                    let results = ops.commit_batch(&call, command, patches, &uncommitted).await;
+                    let results = ops.commit_batch(&call, root, files, patches, &uncommitted).await;
                     // The lease must stay open until the commit has a result.
                     drop(ticket);
                     results
@@ -255,16 +280,25 @@ impl Ops {
     async fn commit_batch(
         &self,
         call: &Call,
-        command: CommitFiles,
+        root: BatchRoot,
+        files: Vec<BatchFile>,
         patches: Vec<AttributePatch>,
         uncommitted: &[Arc<UncommittedChunks>],
     ) -> Result<Vec<BatchResult>, OpError> {
         let copies: Vec<_> = uncommitted.iter().map(|chunks| chunks.take()).collect();
-        let output = if patches.iter().all(AttributePatch::is_empty) {
-            self.propose(call, command).await
-        } else {
-            let CommitFiles { place, files } = command;
-            self.propose_attributes(call, attribute::CommitFiles { place, files, patches }).await
+        let output = match root {
+            BatchRoot::DropZone { batch, answer } => {
+                self.propose(call, DropFiles { batch, files, answer }).await
+            }
+            BatchRoot::Share(share) => {
+                let place = ParentRef { share, parent: None };
+                if patches.iter().all(AttributePatch::is_empty) {
+                    self.propose(call, CommitFiles { place, files }).await
+                } else {
+                    let command = attribute::CommitFiles { place, files, patches };
+                    self.propose_attributes(call, command).await
+                }
+            }
         };
         self.drop_refused_files(call.tenant(), copies, &output, |output, position| {
             let result = output.results.get(position);

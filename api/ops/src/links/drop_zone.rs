@@ -6,6 +6,7 @@ use node_base::{Name, Sha256, Timestamp, feature};
 use raft::Consistency;
 use raft_meta::command::link::DropFolder;
 use raft_meta::command::{FileDestination, ParentRef};
+use raft_meta::outcome::BatchStatus;
 use raft_meta::query::link_input::{
     QUESTION_CHARS_MAX, check_folders, check_upload, normalize_line, normalize_sender,
 };
@@ -18,7 +19,7 @@ use raft_meta::{Actor, IdempotencyKey, Refusal, query};
 use super::visit::Visit;
 use crate::call::Call;
 use crate::error::OpError;
-use crate::files::{FileDetails, FileWrite};
+use crate::files::{FileBatch, FileDetails, FileWrite};
 
 /// One request to a drop zone.
 pub struct DropZone {
@@ -183,6 +184,47 @@ impl DropZone {
         let write = visit.ops.files(&call).write(destination, details.clone()).await;
         let write = Box::new(visit.logged(write)?);
         Ok(DropUpload { zone: self, call, write, folders, name, details, size: 0 })
+    }
+
+    /// Starts files that are committed together, with the sender and answer that are set now.
+    ///
+    /// Only the commit checks the link's limits. A retry must bring the same files to it, even if
+    /// the first attempt has used the link up.
+    ///
+    /// # Errors
+    /// If the visitor is rate-limited, or no content can be stored.
+    pub async fn start_files(&self) -> Result<FileBatch, OpError> {
+        let idempotency_key = self.retry_key.map(|key| {
+            let digest = node_base::sha256(&[&key.0[..], &b"files"[..]].concat());
+            IdempotencyKey::new(URL_SAFE_NO_PAD.encode(digest.0), self.batch())
+        });
+        let call = Box::new(Call { idempotency_key, ..self.visit.call.clone() });
+        let files = self.visit.ops.files(&call);
+        self.visit.logged(files.write_dropped_batch(self.batch(), self.answer.clone()).await)
+    }
+
+    /// Commits the files, which have these paths, and returns the result of each.
+    ///
+    /// # Errors
+    /// If the link no longer works, or the commit fails as a whole.
+    pub async fn commit_files(
+        &mut self,
+        files: Box<FileBatch>,
+        paths: &[&str],
+    ) -> Result<Vec<Result<(), OpError>>, OpError> {
+        let request = paths.join("\0");
+        let committed = Box::pin(files.commit(request.as_bytes())).await;
+        let visit = &mut self.visit;
+        let committed = visit.logged(committed)?;
+        let policy = visit.state.chain.as_ref().map(|chain| chain.share.settings.name_policy);
+        let results = committed.into_iter().zip(paths).map(|(result, path)| {
+            let BatchStatus::Rejected(refusal) = result.status else { return Ok(()) };
+            let name = path.rsplit('/').next().unwrap_or_default();
+            let name = Name::new(name, policy.unwrap_or_default());
+            visit.path = name.ok().map(|name| format!("/{name}"));
+            visit.logged(Err(refusal.into()))
+        });
+        Ok(results.collect())
     }
 }
 

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::error::ItemError;
 use super::{ItemType, ResourceType};
 use crate::{Patch, Time};
 
@@ -407,4 +408,47 @@ pub struct LinkUploadedFile {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LinkUploadResult {
     pub files: Vec<LinkUploadedFile>,
+}
+
+/// One file of a batch for a drop zone.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct LinkBatchItem {
+    /// The file's name, after at most 20 folders.
+    pub path: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_modified_at: Option<Time>,
+}
+
+impl LinkBatchItem {
+    /// Describes a file.
+    pub fn new(path: String, client_modified_at: Option<Time>) -> Self {
+        Self { path, client_modified_at }
+    }
+}
+
+/// What a drop zone did with one file of a batch.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct LinkBatchResult {
+    /// The path that was sent, even if the file is stored under another.
+    pub path: String,
+    /// False without an `error` for a system file, which is skipped.
+    pub received: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<ItemError>,
+}
+
+impl LinkBatchResult {
+    /// Creates a result.
+    pub fn new(path: String, received: bool, error: Option<ItemError>) -> Self {
+        Self { path, received, error }
+    }
+}
+
+/// The results of a batch for a drop zone, in request order.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct LinkBatchResults {
+    pub results: Vec<LinkBatchResult>,
 }

@@ -4,9 +4,11 @@
 use node_base::{LinkId, Sha256, ShareId, TenantId, Timestamp, VersionId};
 use serde::{Deserialize, Serialize};
 
-use super::{TenantSettingsChange, commands};
+use super::output::BatchOutput;
+use super::{BatchFile, TenantSettingsChange, commands};
 use crate::outcome::ItemView;
 use crate::table::acl::Target;
+use crate::table::attribute::AttributePatch;
 use crate::table::link::{Access, Action, LinkChange, LinkKind, LinkRefusal, LinkSecrets};
 
 commands! {
@@ -82,6 +84,10 @@ commands! {
         /// Sets what a drop zone asks its visitors. A blank text removes the question.
         SetQuestion { link: LinkId, question: String } -> (), feature_level 5, by User,
             escalates_to Nothing, tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
+        /// Stores files in a drop zone, each with the `answer` to its question, and in folders as
+        /// `DropFolder` makes them. Each succeeds or fails on its own.
+        DropFiles { batch: Sha256, files: Vec<BatchFile>, answer: AttributePatch } -> BatchOutput,
+            feature_level 7, by Link, escalates_to Nothing, tenant_alive ViaCaller;
     }
 }
 

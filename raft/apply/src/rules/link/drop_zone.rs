@@ -1,14 +1,17 @@
-//! Creates folders in a *drop zone*, an upload-only public link, and records each item's sender.
+//! Stores folders and batches of files in a *drop zone*, an upload-only public link, and records
+//! each item's sender.
 
 use node_base::plant::{self, Bug};
-use node_base::{Name, Permission, Sha256, feature, sha256};
+use node_base::{Name, Permission, Sha256, feature, limits, sha256};
 use raft_meta::query;
 use raft_meta::query::link::LinkState;
 use raft_meta::query::link_input::check_folders;
 use raft_schema::caller::Caller;
-use raft_schema::chain::Chain;
-use raft_schema::outcome::{CommandOutput, ItemView, Refusal};
+use raft_schema::chain::{Chain, parent_of};
+use raft_schema::command::{BatchFile, BatchTarget, FileDestination, ParentRef};
+use raft_schema::outcome::{BatchResult, BatchStatus, CommandOutput, Invalid, ItemView, Refusal};
 use raft_schema::table::acl::Target;
+use raft_schema::table::attribute::AttributePatch;
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::table::link::{
     DroppedFolderCounts, DroppedItem, DroppedItems, LinkRefusal, Sender,
@@ -17,8 +20,9 @@ use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
 use super::visit::{NAME_NUMBERS_MAX, visitor, working_link};
+use crate::rules::item::commit::{self, Committed};
 use crate::rules::item::create;
-use crate::rules::{Abort, Txn, authorize};
+use crate::rules::{Abort, Txn, attribute, authorize};
 
 /// Folders that a drop zone accepts, beside one for each file that it has received.
 pub(super) const DROP_FOLDERS_MAX: u64 = 1_000;
@@ -28,6 +32,64 @@ pub(super) fn drop_folder(
     batch: Sha256,
     path: &[String],
 ) -> Result<CommandOutput, Abort> {
+    let chain = own_folders(txn, batch, path)?;
+    let id = chain.items.first().filter(|_| !path.is_empty()).map(|(id, _)| *id);
+    let id = id.ok_or_else(|| field::rule("folder", "needs a name"))?;
+    Ok(CommandOutput::Item(ItemView::id_only(id, false)))
+}
+
+/// Commits each file as a single upload would. A refused file leaves no folder behind.
+pub(super) fn drop_files(
+    txn: &mut Txn<'_>,
+    batch: Sha256,
+    files: &[BatchFile],
+    answer: &AttributePatch,
+) -> Result<CommandOutput, Abort> {
+    let max = limits::BATCH_ITEMS_MAX as u64;
+    if files.len() as u64 > max {
+        return Err(Refusal::invalid("items", Invalid::TooMany { max }).into());
+    }
+    let tenant = working_link(txn)?.tenant;
+    let (mut results, mut redundant) = (Vec::with_capacity(files.len()), Vec::new());
+    // The next file usually has the same folders.
+    let mut previous: Option<(Vec<String>, ParentRef)> = None;
+    for file in files {
+        let BatchTarget::Path { folder: None, path } = &file.target else {
+            return Err(Refusal::Link(LinkRefusal::ActionNotAllowed).into());
+        };
+        let mut folders: Vec<String> = path.split('/').map(str::to_owned).collect();
+        let name = folders.pop().unwrap_or_default();
+        let known = previous.as_ref().filter(|(last, _)| *last == folders).map(|(_, at)| *at);
+        let stored = txn.attempt(|txn| {
+            let place = known.map_or_else(|| own_place(txn, batch, &folders), Ok)?;
+            let (prepared, unused) = commit::prepare(txn, tenant, place.share, &file.content)?;
+            let destination = FileDestination::New { place, name };
+            let Committed::Stored(mut stored) = commit::commit(txn, &destination, prepared)? else {
+                return Err(TableError::Invariant("a new file has a conflict").into());
+            };
+            attribute::merge(txn, &mut stored.view, answer)?;
+            Ok((ItemId::File(stored.file), place, unused))
+        })?;
+        let status = match stored {
+            Ok((id, place, unused)) => {
+                previous = Some((folders, place));
+                redundant.extend(unused);
+                BatchStatus::Created(ItemView::id_only(id, false))
+            }
+            Err(refusal) => BatchStatus::Rejected(refusal),
+        };
+        results.push(BatchResult { client_ref: file.client_ref.clone(), status });
+    }
+    Ok(CommandOutput::CommittedBatch { results, redundant })
+}
+
+fn own_place(txn: &mut Txn<'_>, batch: Sha256, path: &[String]) -> Result<ParentRef, Abort> {
+    let chain = own_folders(txn, batch, path)?;
+    Ok(ParentRef { share: chain.share_id, parent: parent_of(&chain) })
+}
+
+/// Returns the last of the batch's folders on a path, or the linked folder for an empty path.
+fn own_folders(txn: &mut Txn<'_>, batch: Sha256, path: &[String]) -> Result<Chain, Abort> {
     let state = working_link(txn)?;
     let names = check_folders(&state, path)?;
     let mut chain = state.chain.clone().ok_or(Refusal::Link(LinkRefusal::Deleted))?;
@@ -37,9 +99,7 @@ pub(super) fn drop_folder(
         let row = row.ok_or(TableError::Invariant("a listed folder is missing"))?;
         chain.items.insert(0, (id, row));
     }
-    let id = chain.items.first().filter(|_| !path.is_empty()).map(|(id, _)| *id);
-    let id = id.ok_or_else(|| field::rule("folder", "needs a name"))?;
-    Ok(CommandOutput::Item(ItemView::id_only(id, false)))
+    Ok(chain)
 }
 
 /// Returns the folder that the batch has made for this name, or makes one under a free name. It

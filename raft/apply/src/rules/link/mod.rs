@@ -92,6 +92,9 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &LinkCommand) -> Result<CommandOut
         LinkCommand::Log { entries } => visit::log_batch(txn, entries),
         LinkCommand::Sweep { tenant, link, limit } => sweep(txn, (*tenant, *link), *limit),
         LinkCommand::DropFolder { batch, path } => drop_zone::drop_folder(txn, *batch, path),
+        LinkCommand::DropFiles { batch, files, answer } => {
+            drop_zone::drop_files(txn, *batch, files, answer)
+        }
     }
 }
 

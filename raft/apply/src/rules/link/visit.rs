@@ -260,7 +260,9 @@ pub(crate) fn admit_upload(
     let mut state = working_link(txn)?;
     check_upload(&state, wanted.as_str(), size)?;
     let mut name = wanted.clone();
-    for number in (2..=NAME_NUMBERS_MAX).chain([NAME_NUMBERS_MAX + txn.index]) {
+    // The files of a batch have the same log index.
+    let earlier = if txn.level()? >= feature::DROP_BATCHES { state.usage.uploads } else { 0 };
+    for number in (2..=NAME_NUMBERS_MAX).chain([NAME_NUMBERS_MAX + txn.index + earlier]) {
         if raft_meta::query::tree::holder(txn.reader(), state.tenant, folder, &name, None)?
             .is_none()
         {

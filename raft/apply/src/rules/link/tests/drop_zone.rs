@@ -1,15 +1,16 @@
-//! Folders in drop zones, and the names of senders.
+//! Folders and batches of files in drop zones, and the names of senders.
 
 use node_base::{FolderId, sha256};
 use proptest::prelude::{prop_assert, prop_assert_eq, proptest};
 use raft_meta::query::link as query;
 use raft_meta::query::link_input::{DROP_DEPTH_MAX, SENDER_NAME_MAX, normalize_sender};
 use raft_schema::caller::{Caller, Proposal};
-use raft_schema::command::TypedCommand;
-use raft_schema::command::link::DropFolder;
-use raft_schema::outcome::{CommandOutput, Refusal};
+use raft_schema::command::link::{DropFiles, DropFolder};
+use raft_schema::command::{BatchFile, BatchTarget, TypedCommand};
+use raft_schema::outcome::{BatchStatus, CommandOutput, Refusal};
+use raft_schema::table::attribute::AttributePatch;
 use raft_schema::table::item::{ItemId, Items};
-use raft_schema::table::link::{DroppedFolderCounts, LinkChange, LinkKind, Sender};
+use raft_schema::table::link::{DroppedFolderCounts, LinkChange, LinkKind, LinkRefusal, Sender};
 use raft_schema::{LinkVisitor, table};
 
 use super::Scene;
@@ -37,6 +38,28 @@ impl Scene {
         }
     }
 
+    /// Returns why each file was refused.
+    fn drop_files(&mut self, paths: &[&str]) -> Vec<Option<Refusal>> {
+        let files = paths.iter().map(|path| BatchFile {
+            client_ref: String::new(),
+            target: BatchTarget::Path { folder: None, path: (*path).to_owned() },
+            content: self.tree.content(1),
+        });
+        let (files, answer) = (files.collect(), AttributePatch::default());
+        let command = DropFiles { batch: sha256(b"Eve"), files, answer }.into_command();
+        let caller = self.named("Eve");
+        let outcome = self.tree.fixture.run_as(caller, command);
+        let Ok(CommandOutput::CommittedBatch { results, .. }) = outcome else {
+            panic!("the batch is refused: {outcome:?}")
+        };
+        let refusals = results.into_iter().map(|result| match result.status {
+            BatchStatus::Created(view) if view.item.is_none() => None,
+            BatchStatus::Rejected(refusal) => Some(refusal),
+            other => panic!("the visitor learns {other:?}"),
+        });
+        refusals.collect()
+    }
+
     fn folder_name(&self, folder: FolderId) -> String {
         let key = (self.tree.fixture.tenant, ItemId::Folder(folder));
         table::get::<Items>(&self.tree.fixture.tables, &key).unwrap().unwrap().name.to_string()
@@ -62,6 +85,39 @@ fn a_batch_adds_only_to_the_folders_that_it_made() {
     let fixture = &scene.tree.fixture;
     let sender = query::sender(&fixture.tables, fixture.tenant, ItemId::Folder(january));
     assert_eq!(sender.unwrap(), Some(Sender { name: Some("Eve".to_owned()) }));
+}
+
+#[test]
+fn each_file_of_a_batch_is_checked_and_counted() {
+    let limits = LinkChange { max_files: Some(Some(2)), ..LinkChange::default() };
+    let mut scene = Scene::new(LinkKind::Upload, limits);
+    let refusals = scene.drop_files(&["A/one", "B/..", "../two", "A/two", "C/three"]);
+    assert!(
+        matches!(
+            refusals[..],
+            [
+                None,
+                Some(Refusal::Invalid { .. }),
+                Some(Refusal::Invalid { .. }),
+                None,
+                Some(Refusal::Link(LinkRefusal::LimitReached)),
+            ]
+        ),
+        "{refusals:?}"
+    );
+    assert_eq!(scene.state().usage.uploads, 2);
+    let key = (scene.tree.fixture.tenant, scene.link);
+    let folders = table::get::<DroppedFolderCounts>(&scene.tree.fixture.tables, &key).unwrap();
+    assert_eq!(folders, Some(1), "a refused file leaves no folder");
+    let mut download = Scene::new(LinkKind::Download, LinkChange::default());
+    assert_eq!(download.drop_files(&["a"]), [Some(Refusal::Link(LinkRefusal::ActionNotAllowed))]);
+}
+
+#[test]
+fn a_batch_finds_a_free_name_for_any_number_of_namesakes() {
+    let mut scene = Scene::new(LinkKind::Upload, LinkChange::default());
+    assert!(scene.drop_files(&["image.jpg"; 103]).iter().all(Option::is_none));
+    assert!(scene.drop_files(&["image.jpg"; 2]).iter().all(Option::is_none));
 }
 
 #[test]
