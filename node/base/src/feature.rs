@@ -355,3 +355,5 @@ pub const CONFLICT_NOTICES: u32 = 7;
 pub const HANDOVER_NOTICES: u32 = 7;
 /// The notice of a declined request has the request's time and message.
 pub const DECLINED_REQUESTS: u32 = 7;
+/// A drop zone stores many files with one command.
+pub const DROP_BATCHES: u32 = 7;

@@ -8,7 +8,9 @@ use api_http::routing::{Routes, route, routes};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::access::Viewer;
 use api_ops::meta::outcome::{ItemView, ResourceKind};
-use api_ops::meta::query::{Denied, item, names, people, quota, recent, share, visible_usage};
+use api_ops::meta::query::{
+    Denied, item, names, people, quota, recent, share, unreadable_usage, visible_usage,
+};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::quota::QuotaTarget;
@@ -18,6 +20,7 @@ use api_types::v1::shares::RoleName;
 use api_types::v1::users::{
     Favorite, FavoriteList, FavoriteRequest, Me, MyGroup, MyInvitation, MyInvitations, MyQuota,
     MyShare, MyShareDetails, MyShareList, MyStats, RecentQuery, ShareStats, TokenLimit,
+    UnreadableUsage,
 };
 use api_types::v1::{Item, ItemList, PageQuery};
 use axum::Json;
@@ -38,6 +41,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_my_shares)))
         .merge(super::shared_items::routes())
         .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(get_my_quota)))
+        .routes(Cost::SEARCH.of_api(routes!(get_my_unreadable_usage)))
         .routes(Cost::LIST.of_api(routes!(get_my_stats)))
         .routes(Cost::LIST.for_tokens_without_root().of_api(routes!(list_my_recent)))
         .routes(Cost::LIST.of_api(routes!(list_my_favorites)))
@@ -165,6 +169,30 @@ async fn get_my_quota(
         quota_bytes,
         percent_used: quota_bytes.filter(|limit| *limit > 0).map(percent),
     }))
+}
+
+/// Get the caller's usage in files that the caller cannot read
+///
+/// A file counts against its owner's quota also after the owner has lost access to it. The time
+/// that this takes grows with the number of files in the tenant.
+#[route(get, path = "/users/me/quota/unreadable", tag = "users",
+    responses((status = 200, description = "The totals.", body = UnreadableUsage)))]
+async fn get_my_unreadable_usage(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<UnreadableUsage>, ApiError> {
+    const ITEMS_PER_QUERY: usize = 20_000;
+    let mut usage = unreadable_usage::UnreadableUsage::default();
+    loop {
+        let counted = state.ops.query(&call, move |tables, viewer| {
+            let viewer = viewer.without_override();
+            Ok(unreadable_usage::count(tables, &viewer, usage, ITEMS_PER_QUERY)?)
+        });
+        usage = counted.await?;
+        if usage.next.is_none() {
+            return Ok(Json(UnreadableUsage::new(usage.file_count, usage.used_bytes)));
+        }
+    }
 }
 
 /// Get storage statistics of the caller's shares

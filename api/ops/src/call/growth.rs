@@ -4,6 +4,7 @@ use raft::{Raft, SpaceLevel};
 use raft_meta::Command;
 use raft_meta::command::comment::CommentCommand;
 use raft_meta::command::connector::ConnectorCommand;
+use raft_meta::command::link::LinkCommand;
 use raft_meta::command::partial_restore::PartialRestoreCommand as RestoreCommand;
 use raft_meta::command::transfer::TransferCommand;
 use raft_meta::command::{
@@ -67,6 +68,7 @@ fn adds_items(command: &Command) -> bool {
         | Command::Job(JobCommand::Subtree { operation: SubtreeOperation::Copy { .. }, .. })
         | Command::Attribute(_)
         | Command::Derived(_)
+        | Command::Link(LinkCommand::DropFolder { .. } | LinkCommand::DropFiles { .. })
         | Command::Comment(CommentCommand::AddComment { .. })
         | Command::Connector(ConnectorCommand::ApplyChanges { .. })
         | Command::PartialRestore(ApplyBatch { .. } | ApplyRestrictedBatch { .. })

@@ -102,6 +102,22 @@ pub struct MyQuota {
     pub percent_used: Option<f64>,
 }
 
+/// The files that count against the caller's quota, and that the caller cannot read.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct UnreadableUsage {
+    pub file_count: u64,
+    /// Of all versions.
+    pub used_bytes: u64,
+}
+
+impl UnreadableUsage {
+    /// Creates the totals.
+    pub fn new(file_count: u64, used_bytes: u64) -> Self {
+        Self { file_count, used_bytes }
+    }
+}
+
 /// Storage statistics of one share.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ShareStats {

@@ -83,6 +83,7 @@ pub mod topic;
 pub mod transfer;
 pub mod trash;
 pub mod tree;
+pub mod unreadable_usage;
 pub mod upload;
 pub mod usage;
 pub mod user_import;
