@@ -67,7 +67,8 @@ function listen(): void {
   events = new EventSource(`${BASE}/api/v1/sync/events?inbox=true&admin_override=false`);
   events.onopen = refreshEverything;
   events.addEventListener('force_sync', refreshEverything);
-  events.addEventListener('inbox', () => void refresh(['notices']));
+  // A new conflict changes no file, so only its notice announces it.
+  events.addEventListener('inbox', () => void refresh(['notices', 'files']));
   events.addEventListener('change', ({ data }: MessageEvent<string>) => {
     const change = (JSON.parse(data) as { data: Schemas['Change'] }).data;
     const isAccess = change.resource_type === 'share' || change.change_type === 'permissions';
