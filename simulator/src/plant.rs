@@ -81,6 +81,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::ForgetMountNames => ("forget-mount-names", "shares' WebDAV paths are not stored"),
         Bug::DropCommitAttributes => ("drop-attributes", "a commit ignores its attributes"),
         Bug::StaleJobHolder => ("stale-job-holder", "a job step is accepted under a lost lease"),
+        Bug::SkipBulkTask => ("skip-bulk-task", "a bulk job skips an item after a large folder"),
         Bug::MoveTakesOldVersions => ("move-takes-versions", "a move leaves no old version behind"),
         Bug::MoveRevealsHistory => ("move-reveals-history", "a guest sees a moved file's past"),
         Bug::MovedItemStaysInReach => ("moved-in-reach", "a folder token reaches what moved out"),
@@ -177,7 +178,7 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
             return Run { bug: Some(bug), ..crate::scenario::scans_after_clock_ahead(seed) };
         }
         Bug::ForgetBrandColor => options.workload.tenants = true,
-        Bug::StaleJobHolder => options.workload.jobs = true,
+        Bug::StaleJobHolder | Bug::SkipBulkTask => options.workload.jobs = true,
         Bug::UncheckedLinkCap | Bug::MergeDroppedFolders | Bug::IgnoreLinkCutoff => {
             options.workload.links = true
         }

@@ -185,6 +185,12 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`].
     pub async fn trash_entries(&self, share: &str) -> Result<Vec<TrashEntry>, CallError> {
+        let mut query = api_types::v1::trash::TrashItemsQuery::default();
+        query.share_id = Some(share.to_owned());
+        match self.trash_items(&query).await {
+            Err(error) if error.is_unknown_route() => {}
+            found => return Ok(found?.into_iter().map(TrashEntry::from).collect()),
+        }
         let call = |PageQuery { limit, offset }| {
             Call::get(&["trash"]).query(&TrashQuery { share_id: share.to_owned(), limit, offset })
         };

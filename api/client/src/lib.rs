@@ -15,6 +15,7 @@ mod audit;
 mod auth;
 mod batch_download;
 mod body;
+mod bulk;
 mod call;
 mod comments;
 mod compliance;

@@ -357,3 +357,9 @@ pub const HANDOVER_NOTICES: u32 = 7;
 pub const DECLINED_REQUESTS: u32 = 7;
 /// A drop zone stores many files with one command.
 pub const DROP_BATCHES: u32 = 7;
+/// One command or job moves, copies, deletes or restores a selection of items.
+pub const BULK_OPERATIONS: u32 = 7;
+/// A copy of a folder leaves out what the caller cannot read.
+pub const PARTIAL_COPIES: u32 = 7;
+/// The undo of a restore keeps the items that were changed after the restore.
+pub const CONDITIONAL_UNDO: u32 = 7;

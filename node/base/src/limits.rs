@@ -28,6 +28,8 @@ pub const MIME_TYPE_MAX: usize = 255;
 pub const BATCH_BYTES_MAX: usize = 64 << 20;
 /// Files in one batch upload, or changes in one sync request.
 pub const BATCH_ITEMS_MAX: usize = 1_000;
+/// The items that one bulk operation or one archive names.
+pub const SELECTION_MAX: usize = 100_000;
 /// The correlation id that a client gives to an entry of a batch, in bytes.
 pub const CLIENT_REF_MAX: usize = 255;
 

@@ -140,10 +140,12 @@ pub enum Bug {
     UnlistedUnscanned,
     /// The claim of a virus scan never ends while log time stands still.
     KeepStalledScans,
+    /// A bulk job skips the item that follows a large folder.
+    SkipBulkTask,
 }
 
 impl Bug {
-    pub const ALL: [Self; 67] = [
+    pub const ALL: [Self; 68] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -211,6 +213,7 @@ impl Bug {
         Self::IgnoreLinkCutoff,
         Self::UnlistedUnscanned,
         Self::KeepStalledScans,
+        Self::SkipBulkTask,
     ];
 }
 

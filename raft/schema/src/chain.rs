@@ -7,7 +7,7 @@ use node_base::{NamePolicy, ShareId, TenantId, limits};
 
 use crate::table;
 use crate::table::acl::Target;
-use crate::table::item::{Item, ItemId, ItemState, Items, Parent};
+use crate::table::item::{Item, ItemId, ItemState, Items, Parent, Trashed};
 use crate::table::share::{Share, Shares};
 use crate::tables::{Reader, TableError};
 
@@ -82,6 +82,14 @@ impl Chain {
     pub fn is_trashed(&self) -> bool {
         let trashed = |(_, item): &(_, Item)| matches!(item.state, ItemState::Trashed(_));
         self.share.trashed.is_some() || self.items.iter().any(trashed)
+    }
+
+    /// Returns the deletion of the item, or else that of the nearest deleted folder above it.
+    pub fn deletion(&self) -> Option<Trashed> {
+        self.items.iter().find_map(|(_, item)| match item.state {
+            ItemState::Trashed(trashed) => Some(trashed),
+            ItemState::Live | ItemState::Purging => None,
+        })
     }
 
     #[must_use]

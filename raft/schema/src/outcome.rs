@@ -100,6 +100,8 @@ pub enum CommandOutput {
     Granted(Vec<crate::command::sharing::Granted>),
     Import(crate::command::import::ImportOutcome),
     Scans(Vec<crate::command::antivirus::ScanTask>),
+    /// In the order of the tasks of the command.
+    Bulk(Vec<crate::table::bulk::BulkResult>),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]

@@ -21,6 +21,8 @@ use crate::history::JobEvent;
 /// The files of the folder that is copied and moved, and its items including folders.
 const FILES: [&str; 4] = ["top/a", "top/b", "top/inner/c", "top/inner/deep/d"];
 const ITEMS: usize = FILES.len() + 3;
+/// The items of its subfolder, with that folder.
+const INNER_ITEMS: usize = 4;
 /// The kind of a job that no node has a worker for.
 const KIND: &str = "simulator";
 const POLL: Duration = Duration::from_millis(150);
@@ -37,6 +39,11 @@ async fn transfer_until_stopped(api: &JsonClient) -> Option<()> {
     let (mut source, mut items) = (0, [ITEMS, 0]);
     while api.actor().pause().await {
         let (is_move, target) = (api.actor().happens(0.6), 1 - source);
+        if api.actor().happens(0.3) {
+            items[target] += Box::pin(copy_selection(api, &top, &shares[target])).await?;
+            Box::pin(count_items(api, &shares[target], vec![items[target]])).await?;
+            continue;
+        }
         let path = format!("/folders/{top}/{}", if is_move { "move" } else { "copy" });
         let body = json!({"target_share_id": shares[target], "name": api.unique("top")});
         let request = Request::json(Method::POST, path, &body);
@@ -59,6 +66,30 @@ async fn transfer_until_stopped(api: &JsonClient) -> Option<()> {
         }
     }
     Some(())
+}
+
+/// Copies the folder's subfolder and then its files in one bulk operation. Returns the number of
+/// items that its results promise.
+async fn copy_selection(api: &JsonClient, top: &str, share: &str) -> Option<usize> {
+    let listed = api.get(&format!("/folders/{top}/children")).await;
+    let mut ids: Vec<&str> = listed.each("items", "id").collect();
+    ids.sort_by_key(|id| id.starts_with("fil_"));
+    let items: Vec<Value> = ids.iter().map(|id| json!({ "id": id })).collect();
+    let body = json!({"action": "copy", "items": items, "to": share, "on_conflict": "keep_both"});
+    let mut sent = api.change(Method::POST, "/bulk", &body).await;
+    sent.status.filter(|status| *status < 300)?;
+    while let Some(job) = sent.body["job"]["id"].as_str() {
+        let path = format!("/bulk/{job}");
+        api.actor().client.cluster.sleep(POLL).await;
+        sent = api.get(&path).await;
+        sent.status.filter(|status| *status == 200)?;
+        if !sent.body["job"]["finished_at"].is_null() {
+            break;
+        }
+    }
+    let results = sent.each("results", "id").zip(sent.each("results", "status"));
+    let copied = results.filter(|(_, status)| *status == "done");
+    Some(copied.map(|(id, _)| if id.starts_with("fil_") { 1 } else { INNER_ITEMS }).sum())
 }
 
 /// Watches the target share until the job ends, and returns whether it succeeded.

@@ -55,7 +55,10 @@ pub fn access_token(parts: &Parts, state: &IdentityState) -> Result<Option<Strin
         return Ok(None);
     }
     let Some(access) = SessionCookies::new(state).access(&parts.headers) else { return Ok(None) };
-    csrf::check(&parts.method, &parts.headers, &state.public_url)?;
+    // A browser can download the response to a form, but a form cannot set a header.
+    let is_download = matches!(parts.uri.path(), "/archive" | "/api/v1/archive");
+    let method = if is_download { &http::Method::GET } else { &parts.method };
+    csrf::check(method, &parts.headers, &state.public_url)?;
     Ok(Some(access.token))
 }
 

@@ -7,6 +7,7 @@ mod activity;
 mod admin;
 mod antivirus;
 mod app_passwords;
+mod archive;
 mod attributes;
 mod audit;
 mod auth;
@@ -15,6 +16,7 @@ mod backups;
 mod belongings;
 mod brand;
 mod budgets;
+mod bulk;
 mod cluster;
 mod cluster_layout;
 mod comments;
@@ -148,6 +150,8 @@ fn file_routes() -> Routes<ApiState> {
         .merge(comments::routes())
         .merge(api_dav::wopi::api_routes())
         .merge(trash::routes())
+        .merge(bulk::routes())
+        .merge(archive::routes())
         .merge(devices::routes())
         .merge(predecessors::routes())
         .merge(conflicts::routes())

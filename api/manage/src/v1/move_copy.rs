@@ -94,7 +94,8 @@ async fn move_file(
 /// Copy a folder and its contents
 ///
 /// A large folder is copied by a job, and is read-only meanwhile. The copy appears atomically.
-/// The copies share their stored content with the originals, so no data is transferred.
+/// The copies share their stored content with the originals, so no data is transferred. What the
+/// caller cannot read is left out.
 #[route(
     post, path = "/folders/{id}/copy", operation_id = "copy_folder",
     tag = "folders", params(("id" = String, Path), Prefer),

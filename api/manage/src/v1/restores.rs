@@ -9,17 +9,19 @@ use api_ops::meta::command::compliance::{StartRestore, UndoRestore};
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::compliance::restore as query;
 use api_ops::meta::query::compliance::restore::{LossView, PlannedChange};
+use api_ops::meta::query::compliance::undo;
 use api_ops::meta::table::acl::{Target, Trustee};
 use api_ops::meta::table::compliance as rows;
 use api_ops::meta::table::compliance::RestoreSource;
 use api_ops::meta::table::item::ItemId;
+use api_ops::meta::table::job::Job;
 use api_ops::meta::table::second_stage::AccessHolder;
 use api_ops::{Call, OpError};
 use api_types::Time;
 use api_types::v1::ItemType;
 use api_types::v1::restores::{
-    LostAccess, LostAccessList, Restore, RestoreAction, RestoreChange, RestoreCounts, RestorePoint,
-    RestorePreview,
+    LostAccess, LostAccessList, Restore, RestoreAction, RestoreChange, RestoreCounts, RestoreList,
+    RestorePoint, RestorePreview, RestoresQuery, UndoPreview,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -31,11 +33,11 @@ use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
     Routes::default()
-        .routes(routes!(start_restore))
+        .routes(routes!(start_restore, list_restores))
         .routes(Cost::SEARCH.of_api(routes!(preview_restore)))
         .routes(routes!(get_restore))
         .routes(routes!(list_lost_access))
-        .routes(routes!(undo_restore))
+        .routes(routes!(undo_restore, preview_undo))
 }
 
 fn target(place: &str, id: &str) -> Result<Target, ApiError> {
@@ -88,11 +90,15 @@ fn lost_access(LossView { view, holder, name }: LossView) -> LostAccess {
 async fn show(state: &ApiState, call: &Call, id: JobId) -> Result<Json<Restore>, OpError> {
     let (row, job) =
         state.ops.query(call, move |tables, viewer| query::get(tables, viewer, id)).await?;
+    Ok(Json(restore(id, &row, job)))
+}
+
+fn restore(id: JobId, row: &rows::Restore, job: Job) -> Restore {
     let (at, undoes) = match row.source {
         RestoreSource::PointInTime(at) => (Some(Time(at)), None),
         RestoreSource::Undo(original) => (None, Some(original.to_string())),
     };
-    Ok(Json(Restore {
+    Restore {
         id: id.to_string(),
         share_id: row.root.share.to_string(),
         folder_id: row.root.folder.map(|folder| folder.to_string()),
@@ -101,7 +107,7 @@ async fn show(state: &ApiState, call: &Call, id: JobId) -> Result<Json<Restore>,
         undone_by: row.undone_by.map(|undo| undo.to_string()),
         counts: counts(row.counts),
         job: super::jobs::present(id, job),
-    }))
+    }
 }
 
 /// Preview a restore
@@ -141,6 +147,24 @@ async fn start_restore(
     let command = StartRestore { target: target("body", &point.resource_id)?, at: point.at.0 };
     let id = state.ops.propose(&call, command).await?;
     Ok((StatusCode::ACCEPTED, show(&state, &call, id).await?))
+}
+
+/// List the restores of a folder or share
+///
+/// Returns the caller's restores and undos of the last seven days, at most 100.
+#[route(get, path = "/restores", tag = "trash", params(RestoresQuery),
+    responses((status = 200, description = "The restores, newest first.", body = RestoreList)))]
+async fn list_restores(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<RestoresQuery>,
+) -> Result<Json<RestoreList>, ApiError> {
+    let target = target("query", &query.resource_id)?;
+    let found = state
+        .ops
+        .query(&call, move |tables, viewer| Ok(undo::restores_of(tables, viewer, target)?));
+    let restores = found.await?.into_iter().map(|(id, row, job)| restore(id, &row, job));
+    Ok(Json(RestoreList::new(restores.collect())))
 }
 
 /// Get a restore
@@ -184,9 +208,25 @@ async fn list_lost_access(
     Ok(Json(LostAccessList::new(page.items.into_iter().map(lost_access).collect(), page.total)))
 }
 
+/// Preview the undo of a restore
+#[route(get, path = "/restores/{id}/undo", tag = "trash", params(("id" = String, Path)),
+    responses((status = 200, description = "What it would do.", body = UndoPreview)))]
+async fn preview_undo(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<UndoPreview>, ApiError> {
+    let id: JobId = path_id(&id, ResourceKind::Job)?;
+    let found =
+        state.ops.query(&call, move |tables, viewer| undo::preview(tables, viewer, id)).await?;
+    let sample = found.sample.iter().filter_map(|view| crate::present::item(call.tenant(), view));
+    Ok(Json(UndoPreview::new(found.undone, found.kept, sample.collect())))
+}
+
 /// Undo a restore
 ///
-/// Starts a job that gives every item that the restore changed the state that it had before. This
+/// Starts a job that gives every item that the restore changed the state that it had before. An
+/// item that someone has changed after the restore stays as it is, and counts as `skipped`. This
 /// also works for a restore that was cancelled or has failed.
 #[route(post, path = "/restores/{id}/undo", tag = "trash", params(("id" = String, Path)),
     responses((status = 202, description = "The undo and its job.", body = Restore)))]

@@ -5,6 +5,7 @@
 //! a file that the virus scanner withholds, and a note at the end of the archive names it.
 
 mod left_out;
+mod selection;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -28,6 +29,7 @@ use crate::call::{Call, Ops};
 use crate::error::OpError;
 use crate::gate::{ScanWait, VersionSelector};
 use left_out::LeftOut;
+use selection::Selection;
 
 /// Children that one query lists.
 const PAGE_ITEMS: u32 = 500;
@@ -78,14 +80,38 @@ impl Files<'_> {
             Ok((name, selected.collect::<Result<Vec<_>, _>>()?))
         });
         let (name, selected) = self.run(Operation::Open, opened).await?;
+        self.stream_archive(name, Top::Folder(folder), &selected).await
+    }
+
+    /// Opens an archive of items from any folders. An item in a selected folder is only in that.
+    /// The archive's note counts those that are gone. Fails if all are.
+    pub async fn archive_selection(&self, items: Vec<ItemId>) -> Result<Archive, OpError> {
+        let opened =
+            self.ops.query(self.call, move |tables, viewer| selection::open(tables, viewer, items));
+        let Selection { name, views, items } = self.run(Operation::Open, opened).await?;
+        self.stream_archive(name, Top::Selection(items), &views).await
+    }
+
+    async fn stream_archive(
+        &self,
+        name: String,
+        top: Top,
+        selected: &[ItemView],
+    ) -> Result<Archive, OpError> {
         // A budget that is used up is reported before the response starts.
         let (tenant, user) = (self.call.tenant(), Some(self.call.user()));
         Box::pin(self.ops.limits().check_budget(tenant, user, BudgetKind::EgressBytes, 1)).await?;
-        // The query above has brought this replica up to date.
+        // The query of the top items has brought this replica up to date.
         let call = Call { consistency: Consistency::Stale, ..Call::new(self.call.actor.clone()) };
         let source = Source { ops: self.ops.clone(), call, scans: Arc::default() };
-        Ok(Archive { name, parts: source.parts(folder, &selected) })
+        Ok(Archive { name, parts: source.parts(top, selected) })
     }
+}
+
+/// What an archive was opened for.
+enum Top {
+    Folder(FolderRef),
+    Selection(Vec<ItemId>),
 }
 
 /// Returns the name of a folder that the viewer can read.
@@ -183,18 +209,18 @@ impl Source {
         self.scans.left_out.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the parts of the note on withheld files, if there are any.
-    fn note(&self) -> Vec<Result<ArchivePart, OpError>> {
-        let Some((path, text)) = self.left_out().note() else { return Vec::new() };
+    /// Returns the parts of the note on what is missing, if there are any.
+    fn note(&self, gone: usize) -> Vec<Result<ArchivePart, OpError>> {
+        let Some((path, text)) = self.left_out().note(gone) else { return Vec::new() };
         let entry = ArchiveEntry { path, modified_at: self.ops.world.wall() };
         let header = ArchivePart::File { entry, size: text.len() as u64, executable: false };
         vec![Ok(header), Ok(ArchivePart::Content(text.into()))]
     }
 
-    fn parts(self, folder: FolderRef, selected: &[ItemView]) -> Parts {
+    fn parts(self, top: Top, selected: &[ItemView]) -> Parts {
         let mut pending = Vec::new();
         let selected = entries("", selected, &mut pending);
-        if selected.is_empty() {
+        if let (&Top::Folder(folder), true) = (&top, selected.is_empty()) {
             pending.push(PendingPage { folder, prefix: String::new(), cursor: None });
         }
         let pages = stream::try_unfold((self.clone(), pending), |(source, mut pending)| async {
@@ -212,10 +238,11 @@ impl Source {
         // Losing access to the folder makes every remaining item look deleted, which must not
         // result in a short archive that passes for a complete one.
         let end = async move {
-            let check =
-                move |tables: &dyn Reader, viewer: &Viewer| folder_name(tables, viewer, folder);
-            let checked = self.ops.query(&self.call, check).await;
-            stream::iter(checked.map_or_else(|error| vec![Err(error)], |_| self.note()))
+            let gone = self.ops.query(&self.call, move |tables, viewer| match top {
+                Top::Folder(folder) => folder_name(tables, viewer, folder).map(|_| 0),
+                Top::Selection(items) => selection::count_gone(tables, viewer, &items),
+            });
+            stream::iter(gone.await.map_or_else(|error| vec![Err(error)], |gone| self.note(gone)))
         };
         parts.chain(stream::once(end).flatten()).boxed()
     }

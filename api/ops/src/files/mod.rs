@@ -9,6 +9,7 @@
 mod archive;
 mod attributes;
 mod batch;
+mod bulk;
 mod dav;
 mod delta;
 mod edit;
@@ -31,6 +32,7 @@ mod write;
 pub use crate::meter::{FileStats, Operation};
 pub use archive::{Archive, ArchiveEntry, ArchivePart};
 pub use batch::{BatchFileWrite, BatchItem, FileBatch};
+pub use bulk::BulkProgress;
 pub use dav::{EntryListing, Located};
 pub use delta::BaseSegment;
 pub use edit::{Edit, EditResult};

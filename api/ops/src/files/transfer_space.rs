@@ -196,6 +196,10 @@ impl Count<'_> {
             for id in children {
                 let Some(item) = table::get::<Items>(tables, &(tenant, id))? else { continue };
                 let mask = filter.mask(tables, id, &item)?;
+                if !self.is_move && id != *top_id && !mask.contains(Permission::Read) {
+                    // A copy leaves it out.
+                    continue;
+                }
                 if !mask.contains(Permission::Read)
                     || (self.is_move && !mask.contains(Permission::Delete))
                 {

@@ -2,9 +2,10 @@
 
 use node_base::{ShareId, feature};
 use raft_meta::command::SubtreeOperation;
-use raft_meta::command::item::{PrepareRecovery, Restore, RestoreEdited};
+use raft_meta::command::item::{PrepareRecovery, Restore, RestoreEdited, RestoreWithFolders};
 use raft_meta::outcome::{ItemView, ResourceKind};
 use raft_meta::query::page::Page;
+use raft_meta::query::trash::{Purgeable, TrashPage, TrashScope};
 use raft_meta::table::item::{ItemId, ItemState, Items};
 use raft_meta::table::second_stage::RetainedItems;
 use raft_meta::{Refusal, query, table};
@@ -33,6 +34,11 @@ impl Files<'_> {
     /// Restores an item from the trash to its folder, or to the share's root if that is gone.
     pub async fn restore(&self, item: ItemId) -> Result<ItemView, OpError> {
         self.run(Operation::Restore, Box::pin(self.restore_in_steps(item))).await
+    }
+
+    /// Like [`Self::restore`], but an item in a deleted folder returns to its path.
+    pub async fn restore_with_folders(&self, item: ItemId) -> Result<ItemView, OpError> {
+        self.run(Operation::Restore, self.ops.propose(self.call, RestoreWithFolders { item })).await
     }
 
     /// Like [`Self::restore`], but a precondition fails if a moved folder has left the item behind.
@@ -102,20 +108,32 @@ impl Files<'_> {
         self.run(Operation::Purge, self.purge_unless_restored(item)).await
     }
 
-    /// Returns a page of the items that were deleted directly, most recent first.
-    pub async fn list_trash(
+    /// Returns the page of the trash that follows a cursor.
+    pub async fn trash_page(
         &self,
-        share: ShareId,
-        offset: u64,
-        limit: u32,
-    ) -> Result<Page<ItemView>, OpError> {
+        scope: TrashScope,
+        cursor: Option<String>,
+        limit: usize,
+    ) -> Result<TrashPage, OpError> {
         let page = self.ops.query(self.call, move |tables, viewer| {
-            query::trash::list(tables, viewer, share, offset, limit)
+            query::trash::page(tables, viewer, &scope, cursor.as_deref(), limit)
         });
         self.run(Operation::ListTrash, page).await
     }
 
-    /// Like [`Self::list_trash`], with the stage that each item is in.
+    /// Returns what emptying the trash of these shares, or of all the actor's, would delete.
+    pub async fn purgeable_trash(
+        &self,
+        shares: Option<Vec<ShareId>>,
+        unchanged_since: Option<u64>,
+    ) -> Result<Purgeable, OpError> {
+        let found = self.ops.query(self.call, move |tables, viewer| {
+            query::trash::purgeable(tables, viewer, shares.as_deref(), unchanged_since)
+        });
+        self.run(Operation::ListTrash, found).await
+    }
+
+    /// Returns a page of the items that were deleted directly, most recent first, with a total.
     pub async fn list_trash_entries(
         &self,
         share: ShareId,

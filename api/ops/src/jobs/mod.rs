@@ -3,6 +3,7 @@
 //! The rows and rules are in `raft_meta`. To add a kind of job, implement [`Worker`] and list it in
 //! `worker::built_in`.
 
+mod bulk;
 mod runner;
 mod subtree;
 mod virus_scan;

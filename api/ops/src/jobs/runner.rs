@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use node_base::{Duration, JobId, feature};
 use node_world::{Instant, Task};
-use raft_meta::command::job::{Claim, Start};
+use raft_meta::command::job::{BULK_JOB, Claim, Start};
 use raft_meta::command::{JobLease, JobReport, LeaseStatus};
 use raft_meta::table::job::Job;
 use raft_meta::{Refusal, query};
@@ -141,7 +141,9 @@ impl Scheduler {
         let is_due = is_stalled
             || job.holder == Some(self.ops.node)
             || self.ops.world.wall() >= job.claimable_at;
-        if !is_due || self.held.contains_key(&id) || self.held.len() >= HELD_MAX {
+        // A bulk job can wait for a subtree job, so those must never take all places.
+        let held_max = if job.kind == BULK_JOB { HELD_MAX / 2 } else { HELD_MAX };
+        if !is_due || self.held.contains_key(&id) || self.held.len() >= held_max {
             return Ok(());
         }
         let Some(worker) = workers.iter().find(|worker| worker.kind() == job.kind) else {

@@ -11,6 +11,7 @@ use raft_meta::table::job::Job;
 use raft_meta::{Reader, Refusal, TableError, query};
 
 use super::STEP_ROWS_MAX;
+use super::bulk::BulkWorker;
 use super::virus_scan::VirusScanWorker;
 use crate::call::Ops;
 use crate::error::OpError;
@@ -111,5 +112,6 @@ pub(super) fn built_in() -> Vec<Arc<dyn Worker>> {
     let index = worker(LISTING_INDEX, STEP_ROWS_MAX, |tables| {
         Ok(!query::children::is_index_complete(tables)?)
     });
-    subtree.into_iter().chain(others).chain([index, Arc::new(VirusScanWorker)]).collect()
+    let more = [index, Arc::new(VirusScanWorker), Arc::new(BulkWorker)];
+    subtree.into_iter().chain(others).chain(more).collect()
 }

@@ -302,9 +302,9 @@ Examples:
 A large move to another share runs as a job on the server and continues if you interrupt this \
 command. See `scaidrive jobs`.")]
     Mv {
-        /// File or folder to move, as SHARE:/PATH
-        #[arg(value_name = "SOURCE")]
-        from: String,
+        /// Files or folders to move, as SHARE:/PATH
+        #[arg(value_name = "SOURCE", required = true)]
+        from: Vec<String>,
         /// Existing folder to move it into, or its new path, as SHARE:/PATH
         #[arg(value_name = "TARGET")]
         to: String,
@@ -314,6 +314,9 @@ command. See `scaidrive jobs`.")]
         /// Keep the links that a move into a restricted folder would disable
         #[arg(long)]
         keep_links: bool,
+        /// Replace files of the same name in the target folder; they go to the trash
+        #[arg(long)]
+        replace: bool,
     },
     /// Copy a file or folder on the server, without transferring its content
     #[command(after_help = "\
@@ -323,9 +326,9 @@ Example:
 A large copy runs as a job on the server and continues if you interrupt this command. See \
 `scaidrive jobs`.")]
     Cp {
-        /// File or folder to copy, as SHARE:/PATH
-        #[arg(value_name = "SOURCE")]
-        from: String,
+        /// Files or folders to copy, as SHARE:/PATH
+        #[arg(value_name = "SOURCE", required = true)]
+        from: Vec<String>,
         /// Existing folder to copy it into, or the path of the copy, as SHARE:/PATH
         #[arg(value_name = "TARGET")]
         to: String,
@@ -406,9 +409,9 @@ Examples:
   scaidrive restore Team:/deleted.txt
   scaidrive restore shr_01MAJTHNB9BHY7F74PFE6EVBZH")]
     Restore {
-        /// File or folder to restore, or the id of a deleted share
-        #[arg(value_name = "SHARE:/PATH")]
-        place: String,
+        /// Files or folders to restore, or the id of a deleted share
+        #[arg(value_name = "SHARE:/PATH", required = true)]
+        places: Vec<String>,
         /// Make this version's content the current content
         #[arg(long, value_name = "N")]
         version: Option<u32>,
@@ -449,11 +452,12 @@ Examples:
   scaidrive rewind Team: --to 2026-05-01T14:00:00+02:00
   scaidrive rewind --undo job_01MAJTHNB9BHY7F74PFE6EVBZH")]
     Rewind(crate::cli::compliance_args::RewindArguments),
-    /// List a share's trash, or permanently delete an item in it
+    /// List a share's trash, or permanently delete items in it
     #[command(after_help = "\
 Examples:
   scaidrive trash Team
-  scaidrive trash Team --purge /old/report.txt")]
+  scaidrive trash Team --purge /old/report.txt
+  scaidrive trash Team --empty")]
     Trash {
         /// Name or id of the share
         #[arg(value_name = "SHARE")]
@@ -461,6 +465,9 @@ Examples:
         /// Permanently delete the item with this id or path from the trash
         #[arg(long, value_name = "ID|PATH")]
         purge: Option<String>,
+        /// Permanently delete everything in the share's trash that you may delete
+        #[arg(long, conflicts_with = "purge")]
+        empty: bool,
     },
     /// List or cancel large copies, moves and deletions that run on the server
     #[command(after_help = "\

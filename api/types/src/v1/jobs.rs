@@ -54,7 +54,7 @@ pub struct JobError {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Job {
     pub id: String,
-    /// `copy`, `move`, `delete`, `purge`, or the name of a system job. More kinds will be added.
+    /// `copy`, `move`, `delete`, `purge`, `bulk`, or the name of a system job. More will be added.
     pub kind: String,
     #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: JobStatus,

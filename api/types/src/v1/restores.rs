@@ -31,7 +31,8 @@ pub struct RestoreCounts {
     pub trashed: u64,
     /// Items or versions that were permanently deleted, or moved to another share.
     pub unavailable: u64,
-    /// Items that a permission, lock or name rule kept from being restored.
+    /// Items that a permission, lock or name rule kept from being restored. In an undo, also those
+    /// that were changed after the restore.
     pub skipped: u64,
 }
 
@@ -136,5 +137,45 @@ impl LostAccess {
             holder_id,
             holder_name: None,
         }
+    }
+}
+
+/// Selects the folder or share whose restores are listed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct RestoresQuery {
+    /// The id of a folder or share.
+    pub resource_id: String,
+}
+
+/// Restores and undos, newest first.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct RestoreList {
+    pub restores: Vec<Restore>,
+}
+
+impl RestoreList {
+    pub const fn new(restores: Vec<Restore>) -> Self {
+        Self { restores }
+    }
+}
+
+/// What the undo of a restore would do.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct UndoPreview {
+    /// The items that get the state that they had before the restore.
+    pub undone: u64,
+    /// The items that stay as they are, because someone has changed them after the restore.
+    pub kept: u64,
+    /// Up to 100 of the kept items.
+    pub sample: Vec<super::Item>,
+}
+
+impl UndoPreview {
+    pub const fn new(undone: u64, kept: u64, sample: Vec<super::Item>) -> Self {
+        Self { undone, kept, sample }
     }
 }

@@ -82,11 +82,27 @@ pub struct TrashItem {
     /// The caller can restore the item but not read it. Its name and content are placeholders.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_restricted: bool,
+    /// When it expires. A legal hold or a retention policy can keep it longer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_until: Option<Time>,
+}
+
+impl From<TrashItem> for TrashEntry {
+    fn from(TrashItem { item, deleted_at, deleted_by, .. }: TrashItem) -> Self {
+        Self { item, deleted_at, deleted_by }
+    }
 }
 
 impl From<TrashEntry> for TrashItem {
     fn from(TrashEntry { item, deleted_at, deleted_by }: TrashEntry) -> Self {
-        Self { item, deleted_at, deleted_by, retained: None, is_restricted: false }
+        Self {
+            item,
+            deleted_at,
+            deleted_by,
+            retained: None,
+            is_restricted: false,
+            kept_until: None,
+        }
     }
 }
 

@@ -44,6 +44,11 @@ pub fn key(name: &Name, policy: NamePolicy) -> String {
     }
 }
 
+/// Returns the case-folded name in a key of [`Children`].
+pub(crate) fn folded_name(key: &str) -> &str {
+    key.split(CASE_SEPARATOR).next().unwrap_or(key)
+}
+
 /// Returns a sibling other than `except` whose name collides with `name`. Names from before a
 /// change of the share's policy count too, so there may be several.
 pub fn find(

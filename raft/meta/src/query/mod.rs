@@ -12,6 +12,7 @@ pub mod backup;
 pub mod belonging;
 pub mod brand;
 pub mod budget;
+pub mod bulk;
 mod cache;
 pub mod carried;
 pub mod catalog;

@@ -140,7 +140,10 @@ pub fn memberships(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<ShareView
 }
 
 /// Like [`member_shares`], with the shares whose root ACL names the viewer.
-fn candidate_shares(tables: &dyn Reader, viewer: &Viewer) -> Result<BTreeSet<ShareId>, TableError> {
+pub(super) fn candidate_shares(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+) -> Result<BTreeSet<ShareId>, TableError> {
     let tenant = viewer.tenant();
     let mut candidates = member_shares(tables, viewer)?;
     for trustee in trustees(viewer).filter(|trustee| *trustee != Trustee::CreatorOwner) {

@@ -120,16 +120,25 @@ pub fn trash(
     Ok(Page { items, total })
 }
 
-/// Returns the shares in which an ACL names the viewer, who may not READ their root.
-fn unreadable_shares(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<ShareId>, TableError> {
-    let (tenant, mut named, mut unreadable) = (viewer.tenant(), BTreeSet::new(), Vec::new());
+/// Returns the shares in which an ACL names the viewer.
+pub(super) fn named_shares(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+) -> Result<BTreeSet<ShareId>, TableError> {
+    let (tenant, mut named) = (viewer.tenant(), BTreeSet::new());
     for target in named_targets(tables, viewer)? {
         named.extend(match target {
             Target::Share(share) => Some(share),
             Target::Item(id) => table::get::<Items>(tables, &(tenant, id))?.map(|row| row.share),
         });
     }
-    for share in named {
+    Ok(named)
+}
+
+/// Returns those of the [`named_shares`] whose root the viewer may not READ.
+fn unreadable_shares(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<ShareId>, TableError> {
+    let (tenant, mut unreadable) = (viewer.tenant(), Vec::new());
+    for share in named_shares(tables, viewer)? {
         if let Some(root) = Chain::root(tables, tenant, share)?
             && !root.is_trashed()
             && !is_granted(viewer.verdict(tables, &root)?)
@@ -140,7 +149,7 @@ fn unreadable_shares(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<ShareId
     Ok(unreadable)
 }
 
-fn is_granted(verdict: Verdict) -> bool {
+pub(super) fn is_granted(verdict: Verdict) -> bool {
     (verdict.listed & verdict.cap).contains(Permission::Read)
 }
 

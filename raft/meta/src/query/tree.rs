@@ -47,6 +47,27 @@ pub fn contents(
     Ok(ids)
 }
 
+/// Returns whether anything in a folder has a later revision, also if it is in the trash.
+pub fn has_changes_below(
+    tables: &dyn Reader,
+    (tenant, share): (TenantId, ShareId),
+    top: ItemId,
+    revision: u64,
+) -> Result<bool, TableError> {
+    let mut open = vec![top];
+    while let Some(next) = open.pop() {
+        let ItemId::Folder(folder) = next else { continue };
+        for id in contents(tables, tenant, share, Some(folder), usize::MAX)? {
+            let found = table::get_part::<Items, _>(tables, &(tenant, id), |row| row.revision)?;
+            if found.is_some_and(|found| found > revision) {
+                return Ok(true);
+            }
+            open.push(id);
+        }
+    }
+    Ok(false)
+}
+
 /// Returns the value in `known` of the item's nearest ancestor that has one, or else `false`. Adds
 /// the folders in between, so that repeated calls read each folder once.
 pub fn is_below(

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{ParentRef, TypedOutput, commands};
 use crate::caller::IdempotencyKey;
 use crate::outcome::{CommandOutput, ItemView};
+use crate::table::bulk::{BulkAction, BulkResult, BulkTask};
 use crate::table::item::ItemId;
 use crate::table::job::Progress;
 
@@ -15,6 +16,8 @@ use crate::table::job::Progress;
 pub const LISTING_INDEX: &str = "listing_index";
 /// The kind of the job that hands over a departing user's data. Its checkpoint is the user's id.
 pub const OFFBOARDING_JOB: &str = "offboarding";
+/// The kind of the job that runs a large bulk operation.
+pub const BULK_JOB: &str = "bulk";
 
 commands! {
     /// Starting, running and cancelling jobs. A holder's commands renew its lease.
@@ -55,6 +58,10 @@ commands! {
         /// memberships, ACL entries, favorites and user name.
         Merge { user: UserId, into: UserId } -> JobId, feature_level 7, by User,
             escalates_to Nothing, tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
+        /// Runs the tasks in order. A job takes over what does not fit into one command.
+        Bulk { action: BulkAction, tasks: Vec<BulkTask>, rows: u32 } -> BulkOutput,
+            feature_level 7, by User, escalates_to Nothing, tenant_alive ViaCaller,
+            guests IfPermitted, scoped_tokens IfPermitted;
     }
 }
 
@@ -142,6 +149,23 @@ impl TypedOutput for SubtreeOutput {
         match stored {
             CommandOutput::Done => Some(Self::Done(None)),
             CommandOutput::Item(view) => Some(Self::Done(Some(Box::new(view)))),
+            CommandOutput::Job(job) => Some(Self::Started(job)),
+            _ => None,
+        }
+    }
+}
+
+/// How a bulk operation was carried out.
+#[derive(Debug, Clone, PartialEq)]
+pub enum BulkOutput {
+    Done(Vec<BulkResult>),
+    Started(JobId),
+}
+
+impl TypedOutput for BulkOutput {
+    fn from_output(stored: CommandOutput) -> Option<Self> {
+        match stored {
+            CommandOutput::Bulk(results) => Some(Self::Done(results)),
             CommandOutput::Job(job) => Some(Self::Started(job)),
             _ => None,
         }

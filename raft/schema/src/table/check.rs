@@ -17,6 +17,7 @@ const MODULES: &[&[TableInfo]] = &[
     super::backup::TABLES,
     super::brand::TABLES,
     super::budget::TABLES,
+    super::bulk::TABLES,
     super::certificate::TABLES,
     change::TABLES,
     chunk::TABLES,

@@ -6,6 +6,7 @@ use node_base::{
 };
 use serde::{Deserialize, Serialize};
 
+use super::acl::Target;
 use super::item::{ItemId, Parent};
 use super::key::{KeyReader, Part};
 use super::people::Principal;
@@ -281,6 +282,12 @@ pub enum ComplianceRefusal {
 pub struct RestoreRoot {
     pub share: ShareId,
     pub folder: Parent,
+}
+
+impl RestoreRoot {
+    pub fn target(self) -> Target {
+        self.folder.map_or(Target::Share(self.share), |folder| Target::Item(ItemId::Folder(folder)))
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

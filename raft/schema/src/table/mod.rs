@@ -19,6 +19,7 @@ pub mod backup;
 pub mod belonging;
 pub mod brand;
 pub mod budget;
+pub mod bulk;
 pub mod certificate;
 pub mod change;
 mod check;

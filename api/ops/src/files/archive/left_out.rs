@@ -34,8 +34,9 @@ impl LeftOut {
     }
 
     /// Returns the note's name and text, unless nothing was left out.
-    pub(super) fn note(&self) -> Option<(String, String)> {
-        if self.named.is_empty() {
+    /// `gone` counts the selected items that were deleted or became unreadable.
+    pub(super) fn note(&self, gone: usize) -> Option<(String, String)> {
+        if self.named.is_empty() && gone == 0 {
             return None;
         }
         let (mut name, mut number) = (format!("{STEM}.txt"), 1);
@@ -48,6 +49,8 @@ impl LeftOut {
             lines.push(format!("{}: {withheld}", path.replace(char::is_control, " ")));
         }
         lines.extend((self.unnamed > 0).then(|| format!("and {} more", self.unnamed)));
+        let missing = format!("Selected items that were deleted, or that you cannot open: {gone}");
+        lines.extend((gone > 0).then_some(missing));
         Some((name, lines.join("\r\n") + "\r\n"))
     }
 }
@@ -63,11 +66,11 @@ mod tests {
         for path in ["files LEFT out.txt", "Files left out (2).txt", "a/Files left out (3).txt"] {
             left_out.reserve(path);
         }
-        assert_eq!(left_out.note(), None);
+        assert_eq!(left_out.note(0), None);
         for number in 0..NAMED_MAX + 2 {
             left_out.add(format!("a\n{number}"), Withheld::Pending);
         }
-        let (name, text) = left_out.note().unwrap();
+        let (name, text) = left_out.note(0).unwrap();
         assert_eq!(name, "Files left out (3).txt");
         assert_eq!(text.lines().count(), NAMED_MAX + 3);
         assert!(text.contains("\r\na 0: the file has not been scanned for viruses yet\r\n"));

@@ -1,14 +1,18 @@
 //! `mkdir`, `rm`, `mv` and `cp`.
 
+use std::collections::BTreeMap;
+
 use api_client::{CallError, Client, Started};
 use api_types::Patch;
 use api_types::v1::access::AccessChange;
+use api_types::v1::bulk::{BulkAction, BulkItem, BulkRequest, OnConflict};
 use api_types::v1::files::PatchFile;
 use api_types::v1::folders::{FolderQuery, PatchFolder, ROOT, Target};
 use api_types::v1::permissions::{EffectiveQuery, InheritanceQuery};
 use api_types::v1::{Item, ItemType, ResourceType};
 use serde_json::json;
 
+use super::bulk::Selection;
 use super::ended_links::EndedLinks;
 use crate::cli::commands::{Cli, jobs};
 use crate::cli::source_warning::confirm_removal;
@@ -55,29 +59,29 @@ pub(crate) struct RemoveOptions {
 
 pub(crate) async fn rm(cli: &Cli, texts: &[String], options: RemoveOptions) -> Result<(), Failure> {
     let client = cli.client()?;
-    let mut problems: Vec<Failure> = Vec::new();
+    let mut selection = Selection::default();
     for text in texts {
-        problems.extend(remove(cli, &client, text, options).await.err());
-        // The remaining items would fail too.
-        if problems.last().is_some_and(|problem| problem.exit == Exit::Unavailable) {
-            break;
+        match Box::pin(find_removable(cli, &client, text, options)).await {
+            // A bulk operation deletes permanently only what is in the trash.
+            Ok((item, shown)) if options.permanent || texts.len() == 1 => {
+                let removed = remove(cli, &client, (&item, &shown), options.permanent).await;
+                removed.or_else(|failure| selection.refuse(failure))?;
+            }
+            Ok((item, shown)) => selection.add(BulkItem::new(item.id().to_owned()), shown),
+            Err(failure) => selection.refuse(failure)?,
         }
     }
-    if problems.len() < 2 {
-        return problems.pop().map_or(Ok(()), Err);
-    }
-    cli.output.first_messages(problems.iter().map(|problem| format!("error: {}", problem.line())));
-    let first = problems.swap_remove(0);
-    let message = format!("{} items were not deleted", problems.len() + 1);
-    Err(Failure { message: message.into(), causes: Vec::new(), ..first })
+    Box::pin(selection.run(cli, &client, BulkRequest::new(BulkAction::Delete, Vec::new()))).await?;
+    selection.finish(cli, "deleted")
 }
 
-async fn remove(
+/// Returns an item that the user has confirmed, with its name in messages.
+async fn find_removable(
     cli: &Cli,
     client: &Client,
     text: &str,
     options: RemoveOptions,
-) -> Result<(), Failure> {
+) -> Result<(Item, String), Failure> {
     let place = Place::read(client, text).await?;
     place.refuse_shared_item()?;
     let item = place.find_item(client).await?;
@@ -86,8 +90,17 @@ async fn remove(
             .hint("add -r to delete the folder and its contents"));
     }
     confirm_removal(cli.output, client, (item.id(), &place.shown()), None, options.yes).await?;
-    let started = client.start_delete(kind(&item), item.id(), options.permanent).await;
-    match started.map_err(|error| Failure::from(error).with_subject(&place.shown()))? {
+    Ok((item, place.shown()))
+}
+
+async fn remove(
+    cli: &Cli,
+    client: &Client,
+    (item, shown): (&Item, &str),
+    is_permanent: bool,
+) -> Result<(), Failure> {
+    let started = client.start_delete(kind(item), item.id(), is_permanent).await;
+    match started.map_err(|error| Failure::from(error).with_subject(shown))? {
         Started::Job(job) => jobs::wait(cli, client, *job).await.map(drop),
         Started::Done(()) => Ok(()),
     }
@@ -143,13 +156,101 @@ async fn resolve_destination(
     }
 }
 
+/// The flags of `mv`.
+#[derive(Clone, Copy)]
+pub(crate) struct MoveOptions {
+    pub(crate) yes: bool,
+    pub(crate) keeps_links: bool,
+    pub(crate) replaces: bool,
+}
+
+/// Returns the links that a move would disable.
+async fn ended_links(
+    client: &Client,
+    item: &Item,
+    goal: &Destination,
+    keeps_links: bool,
+) -> Result<EndedLinks, Failure> {
+    let resource_type = match item {
+        Item::File(_) => ResourceType::File,
+        Item::Folder(_) => ResourceType::Folder,
+    };
+    // Neither a share's root nor the item's own folder is a restricted folder that it enters.
+    if goal.folder == ROOT || parent_of(item) == Some(goal.folder.as_str()) {
+        return Ok(EndedLinks::default());
+    }
+    let move_to = Some(goal.target(item.name()));
+    let change = AccessChange { move_to, ..AccessChange::of(resource_type, item.id()) };
+    Box::pin(EndedLinks::find(client, change, InheritanceQuery::default(), keeps_links)).await
+}
+
+fn parent_of(item: &Item) -> Option<&str> {
+    match item {
+        Item::File(file) => file.folder_id.as_deref(),
+        Item::Folder(folder) => folder.parent_id.as_deref(),
+    }
+}
+
+/// Moves or, without `options`, copies items into an existing folder in one operation.
+async fn transfer_all(
+    cli: &Cli,
+    sources: &[String],
+    to: &str,
+    options: Option<MoveOptions>,
+) -> Result<(), Failure> {
+    let client = cli.client()?;
+    let target = Place::read(&client, to).await?;
+    let folder = target.find_folder(&client).await?;
+    let mut goal = Destination { folder, share_id: target.share.id.clone(), name: String::new() };
+    let (mut selection, mut links) = (Selection::default(), BTreeMap::new());
+    for text in sources {
+        let prepare = async {
+            let source = Place::read(&client, text).await?;
+            let item = source.find_item(&client).await?;
+            if let Some(MoveOptions { yes, keeps_links, .. }) = options {
+                source.refuse_shared_item()?;
+                item.name().clone_into(&mut goal.name);
+                let (moved, to) = ((item.id(), &*source.shown()), Some(goal.resource_id()));
+                confirm_removal(cli.output, &client, moved, to, yes).await?;
+                let ended = ended_links(&client, &item, &goal, keeps_links).await?;
+                links.insert(item.id().to_owned(), ended);
+            }
+            Ok::<_, Failure>(BulkItem::new(item.id().to_owned()))
+        };
+        match Box::pin(prepare).await {
+            Ok(item) => selection.add(item, text.clone()),
+            Err(failure) => selection.refuse(failure)?,
+        }
+    }
+    let action = if options.is_some() { BulkAction::Move } else { BulkAction::Copy };
+    let mut request = BulkRequest::new(action, Vec::new());
+    request.to = Some(goal.resource_id().to_owned());
+    request.on_conflict = options.filter(|it| it.replaces).map(|_| OnConflict::Replace);
+    let results = Box::pin(selection.run(cli, &client, request)).await?;
+    if options.is_none() && !results.is_empty() {
+        cli.output.message(
+            "warning: the copies keep no restrictions; everyone who can read their destination \
+             can read them",
+        );
+    }
+    for result in results {
+        cli.output.show(&result, Vec::new)?;
+        if let Some(ended) = links.remove(&result.id) {
+            Box::pin(ended.settle(cli, &client)).await?;
+        }
+    }
+    selection.finish(cli, if options.is_some() { "moved" } else { "copied" })
+}
+
 pub(crate) async fn mv(
     cli: &Cli,
-    from: &str,
+    sources: &[String],
     to: &str,
-    yes: bool,
-    keeps_links: bool,
+    options: MoveOptions,
 ) -> Result<(), Failure> {
+    let ([from], MoveOptions { yes, keeps_links, replaces: false }) = (sources, options) else {
+        return Box::pin(transfer_all(cli, sources, to, Some(options))).await;
+    };
     let client = cli.client()?;
     let source = Place::read(&client, from).await?;
     let target = Place::read(&client, to).await?;
@@ -163,24 +264,12 @@ pub(crate) async fn mv(
     let destination = goal.resource_id();
     confirm_removal(cli.output, &client, (item.id(), &source.shown()), Some(destination), yes)
         .await?;
-    let (resource_type, parent) = match &item {
-        Item::File(file) => (ResourceType::File, file.folder_id.as_deref()),
-        Item::Folder(folder) => (ResourceType::Folder, folder.parent_id.as_deref()),
-    };
-    // Neither a share's root nor the item's own folder is a restricted folder that it enters.
-    let ended = if goal.folder == ROOT || parent == Some(goal.folder.as_str()) {
-        EndedLinks::default()
-    } else {
-        let move_to = Some(goal.target(item.name()));
-        let change = AccessChange { move_to, ..AccessChange::of(resource_type, item.id()) };
-        Box::pin(EndedLinks::find(&client, change, InheritanceQuery::default(), keeps_links))
-            .await?
-    };
+    let ended = ended_links(&client, &item, &goal, keeps_links).await?;
     let started = client.start_move(kind(&item), item.id(), &goal.target(item.name())).await;
     // A move needs DELETE, which an editor lacks. A rename does not.
     if started.as_ref().is_err_and(|error| error.status() == Some(403))
         && goal.share_id == source.share.id
-        && goal.folder == parent.unwrap_or(ROOT)
+        && goal.folder == parent_of(&item).unwrap_or(ROOT)
         && goal.name != item.name()
     {
         let renamed = rename(&client, &target, &item).await;
@@ -256,7 +345,8 @@ async fn keeps_readers(client: &Client, item: &Item, to: &str) -> Result<bool, C
         && client.compare_readers(from, to).await?.is_equal)
 }
 
-pub(crate) async fn cp(cli: &Cli, from: &str, to: &str) -> Result<(), Failure> {
+pub(crate) async fn cp(cli: &Cli, sources: &[String], to: &str) -> Result<(), Failure> {
+    let [from] = sources else { return Box::pin(transfer_all(cli, sources, to, None)).await };
     let client = cli.client()?;
     let source = Place::read(&client, from).await?;
     let target = Place::read(&client, to).await?;

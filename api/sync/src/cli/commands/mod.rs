@@ -7,6 +7,7 @@ mod app_passwords;
 mod audit;
 mod belongings;
 mod browse;
+mod bulk;
 mod carried;
 mod change;
 mod conflicts;
@@ -43,6 +44,7 @@ mod status;
 mod sync;
 mod tenants;
 mod text;
+mod trash;
 mod unchecked;
 mod uploads;
 mod watch;
@@ -169,8 +171,9 @@ async fn dispatch(cli: &Cli, command: Command) -> Result<(), Failure> {
             Box::pin(change::rm(cli, &places, change::RemoveOptions { recursive, permanent, yes }))
                 .await
         }
-        Command::Mv { from, to, yes, keep_links } => {
-            Box::pin(change::mv(cli, &from, &to, yes, keep_links)).await
+        Command::Mv { from, to, yes, keep_links, replace } => {
+            let options = change::MoveOptions { yes, keeps_links: keep_links, replaces: replace };
+            Box::pin(change::mv(cli, &from, &to, options)).await
         }
         Command::Cp { from, to } => Box::pin(change::cp(cli, &from, &to)).await,
         Command::Put { files, place, recursive } => {
@@ -181,9 +184,10 @@ async fn dispatch(cli: &Cli, command: Command) -> Result<(), Failure> {
         }
         Command::Text { place, version } => Box::pin(text::print(cli, &place, version)).await,
         Command::Versions { place } => Box::pin(history::versions(cli, &place)).await,
-        Command::Restore { place, version } => {
-            Box::pin(history::restore(cli, &place, version)).await
+        Command::Restore { places, version: Some(version) } => {
+            Box::pin(history::restore_version(cli, &places, version)).await
         }
+        Command::Restore { places, version: None } => Box::pin(trash::restore(cli, &places)).await,
         Command::Rewind(arguments) => Box::pin(rewind::run(cli, arguments)).await,
         Command::Offboard(arguments) => Box::pin(offboard::run(cli, arguments)).await,
         Command::MergeAccounts(arguments) => Box::pin(merge_accounts::run(cli, arguments)).await,
@@ -191,7 +195,8 @@ async fn dispatch(cli: &Cli, command: Command) -> Result<(), Failure> {
         Command::Belongings { command } => Box::pin(belongings::run(cli, command)).await,
         Command::Hold { command } => Box::pin(holds::run(cli, command)).await,
         Command::Retention { command } => Box::pin(retention::run(cli, command)).await,
-        Command::Trash { share, purge } => Box::pin(history::trash(cli, &share, purge)).await,
+        Command::Trash { share, empty: true, .. } => Box::pin(trash::empty(cli, &share)).await,
+        Command::Trash { share, purge, .. } => Box::pin(trash::list(cli, &share, purge)).await,
         Command::Lock { place, hours, note } => {
             Box::pin(locks::lock(cli, &place, hours, note)).await
         }

@@ -1,10 +1,12 @@
 //! Copies files and folders by adding references to their current content, so no data moves. The
-//! caller owns the copies and is charged for them. Old versions, ACLs and trash are not copied.
+//! caller owns the copies and is charged for them. Old versions, ACLs and trash are not copied,
+//! and neither is what the caller cannot read.
 
 use std::collections::BTreeMap;
 
 use node_base::plant::{self, Bug};
-use node_base::{FileId, FolderId, Name, Permission};
+use node_base::{FileId, FolderId, Name, Permission, feature};
+use raft_meta::access::FilterCache;
 use raft_meta::query::children;
 use raft_schema::chain::{Chain, parent_of, policy};
 use raft_schema::command::ParentRef;
@@ -31,7 +33,7 @@ use crate::rules::{Abort, Txn, antivirus, content, feed};
 /// The most chunk references that one command adds.
 const CHUNKS_MAX: usize = 100_000;
 
-/// Makes the checks of a copy: READ on the item and its descendants, CREATE on the target.
+/// Makes the checks of a copy: READ on the item, CREATE on the target.
 pub(crate) fn plan(
     txn: &mut Txn<'_>,
     id: ItemId,
@@ -43,7 +45,9 @@ pub(crate) fn plan(
     super::require_revision(txn, &source)?;
     crate::rules::save::draft::require_not_held(txn, &source)?;
     let target = destination_of(txn, to)?;
-    descendants.require(txn, &source, Permission::Read)?;
+    if txn.level()? < feature::PARTIAL_COPIES {
+        descendants.require(txn, &source, Permission::Read)?;
+    }
     let name = parse_name(text.unwrap_or(leaf(&source)?.1.name.as_str()), &target)?;
     require_free(txn, &target, &name, None)?;
     check_path(txn, &target, &name, Some(id))?;
@@ -78,10 +82,14 @@ pub(crate) fn at_version(
     let parent = parent_of(&transfer.target);
     let (copy, row) = copier.copy(txn, id, &source, parent, transfer.name.clone())?;
     let mut folders = BTreeMap::from([(id, copy)]);
+    let viewer = txn.viewer()?;
+    let mut filters = FilterCache::new(&viewer);
     for (id, source) in below {
-        // Trashed items are not copied, and neither are their descendants.
+        // The descendants of an item that is left out have no parent here.
         let parent = source.parent.and_then(|parent| folders.get(&ItemId::Folder(parent)));
-        if let (ItemState::Live, Some(parent)) = (source.state, parent.copied()) {
+        if let Some(parent) = parent.copied()
+            && is_copied(txn, &mut filters, id, &source)?
+        {
             folders.insert(id, copier.descendant(txn, id, &source, folder_of(parent))?);
         }
     }
@@ -90,6 +98,22 @@ pub(crate) fn at_version(
     }
     finish(txn, id, (copy, &row), copier.sum)?;
     super::view(txn, copy)
+}
+
+/// Returns whether the copy of a folder includes one of its descendants.
+pub(crate) fn is_copied(
+    txn: &Txn<'_>,
+    filters: &mut FilterCache<'_>,
+    id: ItemId,
+    item: &Item,
+) -> Result<bool, TableError> {
+    if item.state != ItemState::Live || txn.level()? < feature::PARTIAL_COPIES {
+        return Ok(item.state == ItemState::Live);
+    }
+    let Some(folder) = filters.folder(txn.reader(), item.share, item.parent)? else {
+        return Ok(false);
+    };
+    Ok(folder.mask(txn.reader(), id, item)?.contains(Permission::Read))
 }
 
 /// Creates the top folder of a copy whose descendants exist already and add up to `sum`.

@@ -12,6 +12,7 @@ pub(crate) mod index;
 pub(crate) mod purge;
 pub(crate) mod relocate;
 pub(crate) mod restored;
+mod restored_path;
 mod stand_in;
 pub(crate) mod subtree;
 mod sweep;
@@ -63,6 +64,9 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &ItemCommand) -> Result<CommandOut
         ItemCommand::Restore { item } => trash::restore(txn, *item).map(CommandOutput::Item),
         ItemCommand::RestoreEdited { file } => {
             trash::restore_edited(txn, ItemId::File(*file)).map(CommandOutput::Item)
+        }
+        ItemCommand::RestoreWithFolders { item } => {
+            trash::restore_with_folders(txn, *item).map(CommandOutput::Item)
         }
         ItemCommand::Purge { item } => {
             purge::item(txn, *item, subtree::Descendants::Check).map(|()| CommandOutput::Done)

@@ -5,7 +5,7 @@
 
 use std::vec;
 
-use node_base::{Duration, Permission, ShareId, TenantId};
+use node_base::{Permission, ShareId, TenantId};
 use raft_meta::query::tree::contents;
 use raft_schema::chain::Chain;
 use raft_schema::outcome::Refusal;
@@ -13,10 +13,8 @@ use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::change::VisibilityChanges;
 use raft_schema::table::item::{Item, ItemId, ItemState, Items, Purges};
-use raft_schema::table::people::Tenants;
 use raft_schema::table::second_stage::RemovalCause;
-use raft_schema::table::share::Shares;
-use raft_schema::tables::{Reader, TableError};
+use raft_schema::tables::TableError;
 
 use super::subtree::Descendants;
 use super::sweep::{Sweep, sweep};
@@ -113,22 +111,9 @@ pub(crate) fn enqueue(
     Ok(table::put::<Purges>(txn.tables, &(tenant, id), &())?)
 }
 
-pub(crate) fn trash_period(
-    tables: &dyn Reader,
-    tenant: TenantId,
-    share: ShareId,
-) -> Result<Duration, TableError> {
-    let row = table::get::<Tenants>(tables, &(tenant,))?;
-    let row = row.ok_or(TableError::Invariant("a share's tenant is missing"))?;
-    let own = table::get::<Shares>(tables, &(tenant, share))?;
-    let own = own.and_then(|share| share.settings.trash_retention_days);
-    let days = own.into_iter().fold(row.settings.trash_retention_days, u32::min);
-    Ok(Duration::from_secs(u64::from(days) * 24 * 3600))
-}
-
 pub(crate) fn expire_trash(txn: &mut Txn<'_>, limit: u32) -> Result<u32, Abort> {
     sweep(txn, Sweep::Trash, limit, |txn, (tenant, share), limit| {
-        let kept = trash_period(txn.reader(), tenant, share)?;
+        let kept = raft_meta::query::trash::period(txn.reader(), tenant, share)?;
         let (old, examined) = guard::expired(txn, (tenant, share), (Expiring::Trash, kept), limit)?;
         for (id, _) in &old {
             let item = table::get::<Items>(txn.reader(), &(tenant, *id))?;

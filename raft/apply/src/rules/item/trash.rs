@@ -14,6 +14,7 @@ use raft_schema::table::change::{ChangeKind, PreviousAcl};
 use raft_schema::table::item::{Item, ItemId, ItemState, Items, Trashed, folder_of};
 use raft_schema::tables::{Reader, TableError};
 
+use super::restored_path;
 use super::subtree::{Descendants, acls_below};
 use super::tree::{
     check_path, feed_draft, index_trash, leaf, list, load_live, permitted, record, record_change,
@@ -23,7 +24,7 @@ use crate::rules::feed::{self, Draft};
 use crate::rules::permission::{self, AclOf};
 use crate::rules::{Abort, Txn, authorize, connector, history, link, second_stage};
 
-const NAME_ATTEMPTS_MAX: u32 = 1_000;
+pub(super) const NAME_ATTEMPTS_MAX: u32 = 1_000;
 
 /// Requires DELETE on the item and all its descendants.
 pub(crate) fn delete(txn: &mut Txn<'_>, id: ItemId) -> Result<(), Abort> {
@@ -123,6 +124,16 @@ pub(crate) fn restore_edited(txn: &mut Txn<'_>, id: ItemId) -> Result<ItemView, 
 
 /// Restores an item to its folder or, if that is gone or trashed, to the share's root. Idempotent.
 pub(crate) fn restore(txn: &mut Txn<'_>, id: ItemId) -> Result<ItemView, Abort> {
+    restore_item(txn, id, false)
+}
+
+/// Like [`restore`], but an item in a trashed folder returns to its path. That also works for an
+/// item that was deleted only together with the folder.
+pub(crate) fn restore_with_folders(txn: &mut Txn<'_>, id: ItemId) -> Result<ItemView, Abort> {
+    restore_item(txn, id, true)
+}
+
+fn restore_item(txn: &mut Txn<'_>, id: ItemId, with_folders: bool) -> Result<ItemView, Abort> {
     let retained = second_stage::restore::open(txn, id, Permission::Write)?;
     if let Some(chain) = &retained {
         if let Some(file) = second_stage::version::restore(txn, chain)? {
@@ -142,18 +153,26 @@ pub(crate) fn restore(txn: &mut Txn<'_>, id: ItemId) -> Result<ItemView, Abort> 
     }
     let (tenant, _) = txn.author()?;
     let (_, mut item) = leaf(&chain)?;
-    let ItemState::Trashed(trashed) = item.state else {
+    let needs_path = with_folders && chain.parent().is_trashed() && chain.share.trashed.is_none();
+    if item.state == ItemState::Live && !needs_path {
         return if chain.is_trashed() {
             Err(Refusal::Trashed.into())
         } else {
             super::view(txn, id)
         };
-    };
+    }
     if retained.is_none() {
         second_stage::lost_access::take(txn, (tenant, id))?;
     }
-    let folder = restore_folder(txn, &chain, needed(Permission::Create))?;
-    unindex_trash(txn, tenant, id, &item, trashed)?;
+    let folder = match needs_path {
+        true => restored_path::create(txn, &chain, needed(Permission::Create))?,
+        false => restore_folder(txn, &chain, needed(Permission::Create))?,
+    };
+    let keeps_restrictions = !needs_path || restored_path::exposes(txn, &chain, &folder)?;
+    match item.state {
+        ItemState::Trashed(trashed) => unindex_trash(txn, tenant, id, &item, trashed)?,
+        ItemState::Live | ItemState::Purging => unlist(txn, tenant, id, &item)?,
+    }
     connector::deletions::release(txn, tenant, id)?;
     let old = (item.parent, item.name.clone());
     item.parent = chain::parent_of(&folder);
@@ -165,7 +184,7 @@ pub(crate) fn restore(txn: &mut Txn<'_>, id: ItemId) -> Result<ItemView, Abort> 
     }
     save(txn, tenant, id, &mut item)?;
     list(txn, tenant, id, &item, policy(&folder))?;
-    if item.parent != old.0 {
+    if item.parent != old.0 && keeps_restrictions {
         // The item keeps the restrictions of its old folder.
         permission::derive_acl(txn, id, &chain, AclOf::Original)?;
     }
@@ -234,12 +253,16 @@ pub(crate) fn free_name(
     folder: &Chain,
     name: &Name,
 ) -> Result<Name, Abort> {
-    let mark = |n: u32| match n {
+    first_free(tables, tenant, folder, |n| restored_name(name, n))
+}
+
+/// Returns the name that a restored item tries at its attempt `n`.
+pub(super) fn restored_name(name: &Name, n: u32) -> Name {
+    match n {
         0 => name.clone(),
         1 => name.marked(" (restored)"),
         n => name.marked(&format!(" (restored {n})")),
-    };
-    first_free(tables, tenant, folder, mark)
+    }
 }
 
 pub(crate) fn first_free(

@@ -269,7 +269,7 @@ pub(super) fn prune_excess(
         }
         // `retain_overwritten` needs the record too.
         let kept = Duration::from_secs(u64::from(days) * 24 * 3600);
-        if kept < super::purge::trash_period(txn.reader(), tenant, item.share)? {
+        if kept < raft_meta::query::trash::period(txn.reader(), tenant, item.share)? {
             track_token_edit(txn, (tenant, id), item.share)?;
         }
         return Ok(());
@@ -321,7 +321,7 @@ fn track_token_edit(
         }
         table::get::<AssistantEdits>(txn.reader(), &file)?
     };
-    let kept = super::purge::trash_period(txn.reader(), file.0, share)?;
+    let kept = raft_meta::query::trash::period(txn.reader(), file.0, share)?;
     Ok(last.filter(|at| txn.now.since(*at) <= kept))
 }
 
@@ -350,7 +350,7 @@ fn retain_overwritten(
     row: &Version,
 ) -> Result<(), Abort> {
     let tables = txn.reader();
-    let kept = super::purge::trash_period(tables, tenant, item.share)?;
+    let kept = raft_meta::query::trash::period(tables, tenant, item.share)?;
     if txn.level()? < feature::SECOND_STAGE
         || row.superseded_at.is_none_or(|at| txn.now.since(at) > kept)
     {

@@ -4,6 +4,10 @@
 //! carries the fence, and is refused once another claim has replaced it. Safety rests on the fence
 //! alone; time only decides when a takeover is allowed.
 
+pub(crate) mod bulk;
+mod bulk_task;
+#[cfg(test)]
+mod bulk_tests;
 mod nested;
 mod offboarding;
 pub(crate) mod restore;
@@ -23,7 +27,7 @@ use raft_schema::caller::{Caller, Scope};
 use raft_schema::command::antivirus::VIRUS_SCAN_JOB;
 use raft_schema::command::backup::{BACKUP_JOB, PARTIAL_RESTORE_JOB};
 use raft_schema::command::compliance::{RESTORE_JOB, RETENTION_JOB};
-use raft_schema::command::job::{LISTING_INDEX, OFFBOARDING_JOB};
+use raft_schema::command::job::{BULK_JOB, LISTING_INDEX, OFFBOARDING_JOB};
 use raft_schema::command::{JobCommand, JobLease, JobReport, LeaseStatus};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
 use raft_schema::table;
@@ -75,6 +79,7 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &JobCommand) -> Result<CommandOutp
             super::offboarding::start(txn, (*user, *successor), *revokes_links)
                 .map(CommandOutput::Job)
         }
+        JobCommand::Bulk { action, tasks, rows } => bulk::start(txn, *action, tasks, *rows),
         JobCommand::Merge { user, into } => {
             super::offboarding::merge::start(txn, (*user, *into)).map(CommandOutput::Job)
         }
@@ -87,6 +92,7 @@ fn advance(txn: &mut Txn<'_>, id: JobId, job: &mut Job, rows: u32) -> Result<(),
         return subtree::advance(txn, id, job, rows);
     }
     match job.kind.as_str() {
+        BULK_JOB => return bulk::advance(txn, id, job, rows),
         RESTORE_JOB => return restore::advance(txn, id, job, rows),
         RETENTION_JOB => return retention::advance(txn, id, job, rows),
         OFFBOARDING_JOB => return offboarding::advance(txn, id, job, rows),
@@ -285,6 +291,9 @@ pub(crate) fn finish(
     if job.kind == PARTIAL_RESTORE_JOB {
         super::partial_restore::end(txn, id)?;
     }
+    if job.kind == BULK_JOB {
+        bulk::end(txn, id, job)?;
+    }
     super::transfer::end(txn, id, job)?;
     subtree::end(txn, id, state)
 }
@@ -331,6 +340,9 @@ pub(crate) fn expire(txn: &mut Txn<'_>, limit: u32) -> Result<u32, TableError> {
         let job = query::job::row(txn.reader(), *id)?;
         if job.as_ref().is_some_and(|job| job.kind == PARTIAL_RESTORE_JOB) {
             super::partial_restore::forget(txn, *id)?;
+        }
+        if job.as_ref().is_some_and(|job| job.kind == BULK_JOB) {
+            bulk::forget(txn, *id)?;
         }
         if let Some(tenant) = job.and_then(|job| job.tenant) {
             table::delete::<TenantJobs>(txn.tables, &(tenant, *id))?;

@@ -7,11 +7,12 @@
 
 use std::collections::BTreeSet;
 
-use node_base::{JobId, Permission, Timestamp};
+use node_base::{JobId, Permission, Timestamp, feature};
 use raft_meta::access::{self, ExposureCheck};
 use raft_meta::query::compliance::history::FeedReader;
 use raft_meta::query::compliance::restore::{self as plan, Planner};
 use raft_meta::query::compliance::returned::Departures;
+use raft_meta::query::compliance::undo::is_changed;
 use raft_meta::query::{self, Denied};
 use raft_schema::caller::Caller;
 use raft_schema::chain::Chain;
@@ -23,9 +24,9 @@ use raft_schema::table::audit::Category;
 use raft_schema::table::change::ShareFeeds;
 use raft_schema::table::compliance::{
     ComplianceRefusal, ItemTarget, Restore, RestoreCounts, RestoreHistories, RestorePhase,
-    RestoreRoot, RestoreSource, RestoreTask, RestoreTasks, Restores,
+    RestoreSource, RestoreTask, RestoreTasks, Restores,
 };
-use raft_schema::table::item::ItemId;
+use raft_schema::table::item::{ItemId, Items};
 use raft_schema::table::job::{Job, JobFailure, JobState, Jobs, Progress};
 use raft_schema::table::second_stage::JobAccessLosses;
 use raft_schema::table::{self, Table};
@@ -49,10 +50,6 @@ pub(crate) fn stop(denied: Denied) -> Abort {
     }
 }
 
-fn target_of(root: RestoreRoot) -> Target {
-    root.folder.map_or(Target::Share(root.share), |folder| Target::Item(ItemId::Folder(folder)))
-}
-
 pub(crate) fn start(txn: &mut Txn<'_>, target: Target, at: Timestamp) -> Result<JobId, Abort> {
     let viewer = txn.viewer()?;
     let chain = plan::authorize(txn.reader(), &viewer, target).map_err(stop)?;
@@ -68,7 +65,7 @@ pub(crate) fn undo(txn: &mut Txn<'_>, id: JobId) -> Result<JobId, Abort> {
     if original.caller.tenant != viewer.tenant() {
         return Err(Refusal::PermissionDenied.into());
     }
-    let chain = plan::authorize(txn.reader(), &viewer, target_of(original.root)).map_err(stop)?;
+    let chain = plan::authorize(txn.reader(), &viewer, original.root.target()).map_err(stop)?;
     if let Some(earlier) = original.undone_by
         && query::job::row(txn.reader(), earlier)?
             .is_some_and(|job| job.state == JobState::Succeeded)
@@ -151,7 +148,7 @@ fn work(
     rows: usize,
 ) -> Result<bool, Abort> {
     query::people::admit(txn.reader(), &state.caller)??;
-    let chain = plan::authorize(txn.reader(), &txn.viewer()?, target_of(state.root));
+    let chain = plan::authorize(txn.reader(), &txn.viewer()?, state.root.target());
     if chain.map_err(stop)?.share_id != state.root.share {
         return Err(field::rule("id", "the folder was moved to another share").into());
     }
@@ -174,7 +171,12 @@ fn work(
     let mut check = ExposureCheck::new(state.caller.tenant, txn.now);
     for (item, task) in &tasks {
         if task.target.location.is_none() == is_trash_phase {
-            revert::carry_out(txn, (id, state.root.share), *item, &mut check, &mut state.counts)?;
+            if is_edited_during_undo(txn, state, *item)? {
+                state.counts.skipped += 1;
+            } else {
+                let context = (id, state.root.share);
+                revert::carry_out(txn, context, *item, &mut check, &mut state.counts)?;
+            }
             progress.done += 1;
         }
     }
@@ -184,6 +186,19 @@ fn work(
         _ => RestorePhase::Trash(last),
     };
     Ok(is_trash_phase && last.is_none())
+}
+
+/// Returns whether another user has changed an item's content or name after the undo planned it.
+fn is_edited_during_undo(txn: &Txn<'_>, state: &Restore, id: ItemId) -> Result<bool, TableError> {
+    let RestoreSource::Undo(original) = state.source else { return Ok(false) };
+    if txn.level()? < feature::CONDITIONAL_UNDO {
+        return Ok(false);
+    }
+    let job = query::job::row(txn.reader(), original)?;
+    let item = table::get::<Items>(txn.reader(), &(state.caller.tenant, id))?;
+    Ok(job.zip(item).is_some_and(|(job, item)| {
+        item.modified_at > job.updated_at && item.modified_by != state.caller.user
+    }))
 }
 
 /// Returns up to `limit` of a job's rows that follow `after`.
@@ -234,7 +249,7 @@ fn plan_some(
     after: Option<ItemId>,
     rows: usize,
 ) -> Result<Option<(u64, Option<ItemId>)>, Abort> {
-    let (tables, mut unavailable) = (txn.reader(), 0);
+    let (tables, mut unavailable, mut kept) = (txn.reader(), 0, 0);
     let mut targets: Vec<(ItemId, Option<ItemTarget>)> = Vec::new();
     let (tenant, share) = (state.caller.tenant, state.root.share);
     let (mut departures, mut returned, mut last) = (None, Vec::new(), None);
@@ -258,12 +273,17 @@ fn plan_some(
             }
         }
         RestoreSource::Undo(original) => {
-            if !table::has::<Jobs>(tables, &(original,))? {
-                return Err(field::rule("id", "the restore is too old to be undone").into());
+            let too_old = || field::rule("id", "the restore is too old to be undone");
+            let job = query::job::row(tables, original)?.ok_or_else(too_old)?;
+            let is_conditional = txn.level()? >= feature::CONDITIONAL_UNDO;
+            for (item, task) in page::<RestoreTasks>(tables, original, after, rows)? {
+                last = Some(item);
+                let is_kept = is_conditional
+                    && task.replaced.is_some()
+                    && is_changed(tables, tenant, &job, (item, &task))?;
+                kept += u64::from(is_kept);
+                targets.push((item, task.replaced.filter(|_| !is_kept)));
             }
-            let tasks = page::<RestoreTasks>(tables, original, after, rows)?;
-            last = tasks.last().map(|(item, _)| *item);
-            targets.extend(tasks.into_iter().map(|(item, task)| (item, task.replaced)));
         }
     }
     let mut rewind = Rewind { job: id, share, departures, budget: rows / PLANNING_FACTOR };
@@ -274,10 +294,19 @@ fn plan_some(
             return Ok(None);
         }
     }
-    state.counts.unavailable += unavailable;
+    state.counts.include(RestoreCounts { unavailable, skipped: kept, ..RestoreCounts::default() });
     for (item, copy) in returned {
         lost_access::note_returned(txn, id, (tenant, item), copy)?;
     }
+    Ok(Some((add_tasks(txn, id, targets)?, last)))
+}
+
+/// Returns the number of new tasks.
+fn add_tasks(
+    txn: &mut Txn<'_>,
+    id: JobId,
+    targets: Vec<(ItemId, Option<ItemTarget>)>,
+) -> Result<u64, TableError> {
     let mut count = 0;
     for (item, target) in targets {
         // A part of a copy can be found again, in the folder that it has been brought back to.
@@ -289,7 +318,7 @@ fn plan_some(
             count += 1;
         }
     }
-    Ok(Some((count, last)))
+    Ok(count)
 }
 
 /// Deletes up to `limit` rows of restores whose jobs have expired, and returns how many.

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::{FileId, JobId, TenantId, feature};
+use raft_meta::access::FilterCache;
 use raft_schema::chain::Chain;
 use raft_schema::staging::{LayerWriter, WriteThrough};
 use raft_schema::table;
@@ -150,12 +151,14 @@ fn copy_some(
     let source = (tenant, transfer.source.share_id);
     let mut copier = Copier::new(&transfer.target);
     copier.sum = staging.usage.get(&user).copied().unwrap_or_default().into();
+    let viewer = txn.viewer()?;
+    let mut filters = FilterCache::new(&viewer);
     let (mut items, mut sum) = (0, 0);
     while sum < rows {
         let Some((id, item)) = walk::next(txn.reader(), source, &mut staging.walk)? else { break };
         (items, sum) = (items + 1, sum + ITEM_WEIGHT);
         let parent = staging.walk.last().and_then(|frame| frame.copy);
-        if item.state == ItemState::Live {
+        if copy::is_copied(txn, &mut filters, id, &item)? {
             let before = copier.contents.len();
             let copy = staged(txn, job, |txn| copier.descendant(txn, id, &item, parent))?;
             sum += copier.contents[before..].iter().map(weight).sum::<usize>();

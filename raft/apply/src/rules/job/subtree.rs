@@ -19,8 +19,8 @@ use raft_schema::table::acl::{ItemsWithAcl, Target};
 use raft_schema::table::change::VisibilityChanges;
 use raft_schema::table::item::ItemId;
 use raft_schema::table::job::{
-    Frame, Job, JobFailure, JobLimit, JobLimits, JobState, LayerState, Phase, Progress, RawKey,
-    StagedReferences, StagingLayers, SubtreeJob, SubtreeJobs, SubtreeLocks, TenantJobs,
+    Frame, Job, JobFailure, JobState, LayerState, Phase, Progress, RawKey, StagedReferences,
+    StagingLayers, SubtreeJob, SubtreeJobs, SubtreeLocks, TenantJobs,
 };
 use raft_schema::tables::TableError;
 use raft_schema::{staging, table};
@@ -162,10 +162,6 @@ pub(super) fn start(
         references_share: None,
     };
     table::put::<SubtreeJobs>(txn.tables, &(id,), &state)?;
-    if state.caller.is_narrowed() {
-        let row = JobLimit { limit: state.caller.limit, delegation: state.caller.delegation };
-        table::put::<JobLimits>(txn.tables, &(id,), &row)?;
-    }
     token::bind(txn, id, &state.caller)?;
     let share = plan.source().share_id;
     table::put::<SubtreeLocks>(txn.tables, &(tenant, operation.item(), id), &share)?;
@@ -197,7 +193,7 @@ fn is_large(txn: &Txn<'_>, operation: &SubtreeOperation, rows: usize) -> Result<
 }
 
 /// Runs the operation as one command.
-fn execute(
+pub(super) fn execute(
     txn: &mut Txn<'_>,
     operation: &SubtreeOperation,
     descendants: Descendants,
@@ -227,9 +223,7 @@ fn load(txn: &Txn<'_>, id: JobId) -> Result<Option<SubtreeJob>, TableError> {
     let Some(mut state) = table::get::<SubtreeJobs>(txn.reader(), &(id,))? else {
         return Ok(None);
     };
-    if let Some(row) = table::get::<JobLimits>(txn.reader(), &(id,))? {
-        (state.caller.limit, state.caller.delegation) = (row.limit, row.delegation);
-    }
+    token::restore_limits(txn, id, &mut state.caller)?;
     Ok(Some(state))
 }
 
@@ -374,6 +368,9 @@ fn check(
         let Some(folder) = memo.folder(tables, share, item.parent)? else { continue };
         let mask = folder.mask(tables, id, &item)?;
         if !required.iter().all(|permission| mask.contains(*permission)) {
+            if matches!(plan, Plan::Copy(_)) && txn.level()? >= feature::PARTIAL_COPIES {
+                continue;
+            }
             return Err(Refusal::PermissionDenied.into());
         }
         if let (Plan::Purge(_), Some(coverage)) = (plan, &mut coverage)

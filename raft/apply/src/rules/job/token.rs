@@ -6,11 +6,16 @@ use raft_meta::query;
 use raft_schema::caller::UserCaller;
 use raft_schema::outcome::Refusal;
 use raft_schema::table;
-use raft_schema::table::job::{JobToken, JobTokens};
+use raft_schema::table::job::{JobLimit, JobLimits, JobToken, JobTokens};
+use raft_schema::tables::TableError;
 
 use crate::rules::{Abort, Txn};
 
 pub(super) fn bind(txn: &mut Txn<'_>, id: JobId, caller: &UserCaller) -> Result<(), Abort> {
+    if caller.is_narrowed() {
+        let row = JobLimit { limit: caller.limit, delegation: caller.delegation };
+        table::put::<JobLimits>(txn.tables, &(id,), &row)?;
+    }
     if txn.level()? < feature::TOKEN_BINDINGS {
         return Ok(());
     }
@@ -21,6 +26,24 @@ pub(super) fn bind(txn: &mut Txn<'_>, id: JobId, caller: &UserCaller) -> Result<
     }
     let row = JobToken { user, ids, password_epoch, is_revoked: false };
     Ok(table::put::<JobTokens>(txn.tables, &(id,), &row)?)
+}
+
+/// Gives a job's stored caller the limits of its token, which have a row of their own.
+pub(super) fn restore_limits(
+    txn: &Txn<'_>,
+    id: JobId,
+    caller: &mut UserCaller,
+) -> Result<(), TableError> {
+    if let Some(row) = table::get::<JobLimits>(txn.reader(), &(id,))? {
+        (caller.limit, caller.delegation) = (row.limit, row.delegation);
+    }
+    Ok(())
+}
+
+/// Ties a job to the token of the job that has started it.
+pub(super) fn inherit(txn: &mut Txn<'_>, parent: JobId, child: JobId) -> Result<(), TableError> {
+    let row = table::get::<JobTokens>(txn.reader(), &(parent,))?;
+    row.map_or(Ok(()), |row| table::put::<JobTokens>(txn.tables, &(child,), &row))
 }
 
 /// Checks that the job may still act as its caller.

@@ -45,7 +45,7 @@ pub(super) fn run(
     Ok(statuses)
 }
 
-fn declare(
+pub(crate) fn declare(
     txn: &mut Txn<'_>,
     share: ShareId,
     declaration: &Declaration,

@@ -136,7 +136,7 @@ fn exempt(
     let user = retention.removal.by;
     let (mut bytes, mut is_own, mut rows) = (0_u64, true, 1);
     if let ItemId::File(file) = id {
-        let kept = purge::trash_period(txn.reader(), tenant, item.share)?;
+        let kept = raft_meta::query::trash::period(txn.reader(), tenant, item.share)?;
         for (_, version) in table::all::<Versions>(txn.reader(), &(tenant, file))? {
             let is_recent = txn.now.since(version.created_at) <= kept;
             if is_recent {

@@ -240,9 +240,11 @@ pub(super) fn revoke(
     wipe.map_or(Ok(()), |may_lose_data| wipe::order(txn, key, may_lose_data))
 }
 
-/// Makes the unfinished subtree jobs of a session or token fail at their next step.
+/// Makes the unfinished subtree and bulk jobs of a session or token fail at their next step.
 fn stop_jobs(txn: &mut Txn<'_>, (tenant, user, id): SessionKey) -> Result<(), TableError> {
-    for (_, _, job) in table::some::<SubtreeLocks>(txn.reader(), &(tenant,), usize::MAX)? {
+    let locks = table::some::<SubtreeLocks>(txn.reader(), &(tenant,), usize::MAX)?;
+    let bulk = super::job::bulk::unfinished(txn, (tenant, user))?;
+    for job in locks.into_iter().map(|(.., job)| job).chain(bulk) {
         let token = table::get::<JobTokens>(txn.reader(), &(job,))?;
         if let Some(mut token) = token.filter(|it| it.user == user && it.ids.contains(&id)) {
             token.is_revoked = true;

@@ -7,6 +7,7 @@ pub mod pattern;
 pub mod restore;
 pub mod retention;
 pub mod returned;
+pub mod undo;
 
 use node_base::{FileId, LegalHoldId, RetentionPolicyId, TenantId};
 use raft_schema::caller::Scope;
