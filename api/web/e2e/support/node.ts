@@ -87,6 +87,10 @@ export class ServerNode {
     return node;
   }
 
+  get pid(): number | undefined {
+    return this.child?.pid;
+  }
+
   /** Starts the process, also after `kill`, and waits until it is ready. */
   async run(): Promise<void> {
     const args = ['--data-dir', this.dataDir, ...this.flags];

@@ -16,7 +16,7 @@ export const commonText = {
   notifications: 'Benachrichtigungen',
   justNow: 'gerade eben',
   you: 'Sie',
-  unknownPerson: 'Unbekannter Benutzer',
+  unknownPerson: 'Andere Person',
   loadFailed: 'Laden fehlgeschlagen',
   requestId: (id: string) => `Anfrage ${id}`,
   pageTitle: (title: string) => `${title} – ScaiDrive`,

@@ -15,7 +15,7 @@ export const commonText = {
   notifications: 'Notifications',
   justNow: 'just now',
   you: 'You',
-  unknownPerson: 'Unknown user',
+  unknownPerson: 'Someone else',
   loadFailed: 'This could not be loaded',
   requestId: (id: string) => `Request ${id}`,
   pageTitle: (title: string) => `${title} – ScaiDrive`,

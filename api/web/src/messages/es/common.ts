@@ -16,7 +16,7 @@ export const commonText = {
   notifications: 'Notificaciones',
   justNow: 'ahora mismo',
   you: 'Tú',
-  unknownPerson: 'Usuario desconocido',
+  unknownPerson: 'Otra persona',
   loadFailed: 'No se pudo cargar',
   requestId: (id: string) => `Solicitud ${id}`,
   pageTitle: (title: string) => `${title} – ScaiDrive`,

@@ -16,7 +16,7 @@ export const commonText = {
   notifications: 'Notifications',
   justNow: 'à l’instant',
   you: 'Vous',
-  unknownPerson: 'Utilisateur inconnu',
+  unknownPerson: 'Autre personne',
   loadFailed: 'Chargement impossible',
   requestId: (id: string) => `Requête ${id}`,
   pageTitle: (title: string) => `${title} – ScaiDrive`,

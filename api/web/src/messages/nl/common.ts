@@ -16,7 +16,7 @@ export const commonText = {
   notifications: 'Meldingen',
   justNow: 'zojuist',
   you: 'Jij',
-  unknownPerson: 'Onbekende gebruiker',
+  unknownPerson: 'Iemand anders',
   loadFailed: 'Laden is mislukt',
   requestId: (id: string) => `Verzoek ${id}`,
   pageTitle: (title: string) => `${title} – ScaiDrive`,
