@@ -12,7 +12,7 @@ use api_ops::{NewPart, OpError, Ops, ResultState};
 use api_search::SearchError;
 use api_search_extract::{Document, ExtractError, Extractor, Format, Scans, VERSION};
 use api_search_index::{Stamp, TERMS_VERSION};
-use node_base::{FileId, Sha256, TenantId, Timestamp, VersionId};
+use node_base::{Sha256, TenantId, Timestamp, VersionId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
