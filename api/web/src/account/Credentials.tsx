@@ -16,6 +16,7 @@ import { actionsColumn, type Dialogs, EditDialog, Section, useDialogs } from '..
 import { PagedTable } from '../forms/PagedTable';
 import { formDeadline } from '../forms/values';
 import { credentialsText as text, devicesText, formsText } from '../messages';
+import { browserName } from './browserName';
 import { FolderField, formFolder } from './FolderField';
 
 type Credential = Schemas['Credential'];
@@ -65,7 +66,7 @@ export function CredentialTable<Page extends { total: number }>(props: Credentia
   const dialogs = useDialogs();
   const confirm = ({ id, name }: Credential) =>
     dialogs.confirm({
-      title: text.revokeTitle(name),
+      title: text.revokeTitle(browserName(name)),
       message: revokeNote ? `${text.revokeWarning} ${revokeNote}` : text.revokeWarning,
       submitLabel: text.revoke,
       refreshes,
@@ -85,7 +86,7 @@ export function CredentialTable<Page extends { total: number }>(props: Credentia
             header: formsText.name,
             cell: ({ id, name, scopes, limit }) => (
               <>
-                <div className="wrap-anywhere">{name}</div>
+                <div className="wrap-anywhere">{browserName(name)}</div>
                 <div className="small muted">{accessLabel(scopes)}</div>
                 <FolderLimit limit={limit} />
                 {Badge && <Badge id={id} />}
@@ -106,7 +107,7 @@ export function CredentialTable<Page extends { total: number }>(props: Credentia
             cell: (credential) => (
               <IconButton
                 icon={Trash2}
-                label={text.revokeName(credential.name)}
+                label={text.revokeName(browserName(credential.name))}
                 onClick={() => confirm(credential)}
               />
             ),

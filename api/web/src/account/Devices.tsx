@@ -66,11 +66,12 @@ export function Devices() {
         columns={[
           {
             header: text.device,
-            cell: ({ device_name, platform, client_version }) => (
+            cell: ({ device_name, platform, client_version, last_seen_at }) => (
               <Identity
                 type="device"
                 name={device_name}
                 detail={[platform, client_version].filter(Boolean).join(' · ')}
+                onPhone={[text.lastSeen, <Time value={last_seen_at} />]}
               />
             ),
           },

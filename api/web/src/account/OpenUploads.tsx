@@ -13,7 +13,7 @@ type Upload = Schemas['OpenUpload'];
 const PATH = '/api/v1/users/me/uploads';
 const refreshes = ['open-uploads'];
 
-const nameOf = (upload: Upload) => upload.file_name ?? upload.session_id;
+const nameOf = (upload: Upload) => upload.file_name ?? formsText.unavailable;
 
 /** The uploads that reserve quota. The section is hidden while there are none. */
 export function OpenUploads() {

@@ -51,7 +51,7 @@ function WipeDialog(props: { device: Device; all: Device[]; revoke: Revoke; onCl
   const { device, all, revoke, onClose } = props;
   const passwords = all
     .filter((it) => it.kind === 'app_password' && it.status === 'active' && it.id !== device.id)
-    .map((it) => it.name);
+    .map((it) => browserName(it.name));
   const warning = hasMissedWipe(device) ? text.missedWipe : text.wipeWarning;
   return (
     <EditDialog
@@ -162,11 +162,12 @@ export function SignedInDevices({ userId: id }: { userId?: string }) {
               columns={[
                 {
                   header: accountText.device,
-                  cell: ({ name, kind, platform, ip }) => (
+                  cell: ({ name, kind, platform, ip, last_seen_at, created_at }) => (
                     <Identity
                       type="device"
                       name={name}
                       detail={[text.kinds[kind], platform, ip].filter(Boolean).join(' · ')}
+                      onPhone={[accountText.lastSeen, <Time value={last_seen_at ?? created_at} />]}
                     />
                   ),
                 },

@@ -16,13 +16,13 @@ const ONE = '/api/v1/admin/users/{id}/link';
 const refreshes = ['users'];
 
 /** Returns nothing while the tenant has no identity provider. */
-function useSummary() {
+export function useAccountLinks() {
   const { data } = useQuery({ queryKey: ['users', 'links'], queryFn: () => unwrap(api.GET(ALL)) });
   return data?.issuers.length ? data : undefined;
 }
 
 function IssuerField() {
-  const options = useSummary()?.issuers.map((value) => ({ value, label: value })) ?? [];
+  const options = useAccountLinks()?.issuers.map((value) => ({ value, label: value })) ?? [];
   return <Select name="issuer" label={text.provider} options={options} />;
 }
 
@@ -73,11 +73,11 @@ function LinkDialog({ id, name, onClose }: { id: string; name: string; onClose: 
 /** Returns the entry for a user's menu. */
 export function useLinkItem(id: string, name: string, dialogs: Dialogs) {
   const onSelect = () => dialogs.open((onClose) => <LinkDialog {...{ id, name, onClose }} />);
-  return useSummary() !== undefined && { label: text.linkOne, icon: Link2, onSelect };
+  return useAccountLinks() !== undefined && { label: text.linkOne, icon: Link2, onSelect };
 }
 
 export function LinkAllButton({ dialogs }: { dialogs: Dialogs }) {
-  const summary = useSummary();
+  const summary = useAccountLinks();
   if (!summary) return null;
   const { linked, pending, unlinked } = summary;
   const save = async (form: FormData) => {

@@ -1,6 +1,7 @@
-import { type ReactNode, useMemo } from 'react';
+import { useMemo } from 'react';
 import { useLocation } from 'wouter';
 
+import { browserName } from '../account/browserName';
 import { api, type Schemas } from '../api/client';
 import { useName } from '../api/names';
 import { Button } from '../components/Button';
@@ -15,10 +16,12 @@ import { Name } from '../forms/Identity';
 import { PagedTable, useFilter } from '../forms/PagedTable';
 import { type Choice, Picker } from '../forms/Picker';
 import { endOfDay, startOfDay } from '../forms/values';
-import { adminText, auditEventsText, commonText } from '../messages';
+import { adminText, auditEventsText, auditFieldsText, commonText } from '../messages';
 import { Visitor } from '../sharing/Visitor';
 import { AuditActions } from './AuditActions';
+import { payloadFacts } from './auditFields';
 import { filterOptions, NoMatch } from './parts';
+import { TenantName } from './TenantName';
 
 type Event = Schemas['AttributedEvent'];
 
@@ -34,7 +37,8 @@ function Actor({ event: { actor, user_id, payload } }: { event: Event }) {
   if (actor.type === 'link' && payload.visitor_name) return <Visitor name={payload.visitor_name} />;
   const id = actor.type === 'user' ? actor.id : actor.type === 'node' ? user_id : null;
   return id ? (
-    <Name id={id} fallback={commonText.unknownPerson} />
+    // Deleted users keep their names, so a user without one belongs to another tenant.
+    <Name id={id} fallback={auditFieldsText.outsider} />
   ) : (
     labelOf(text.actors, actor.type)
   );
@@ -54,6 +58,7 @@ function Resource({ event: { resource_id, payload } }: { event: Event }) {
     );
   }
   const recorded = payload.name ?? payload.path ?? payload.email ?? '';
+  if (resource_id?.startsWith('tnt_')) return recorded && <TenantName name={recorded} />;
   return resource_id ? <Name id={resource_id} fallback={recorded} /> : recorded;
 }
 
@@ -66,17 +71,13 @@ function EventDialog({ event, onClose }: { event: Event; onClose: () => void }) 
   const { action, resource_id, service_account } = event;
   const details = {
     [text.address]: event.ip,
-    [text.client]: event.user_agent,
+    [text.client]: event.user_agent && browserName(event.user_agent),
     [text.serviceAccount]: service_account?.startsWith('usr_') ? (
-      <Name id={service_account} fallback={service_account} />
+      <Name id={service_account} />
     ) : (
       service_account
     ),
   };
-  const payload = Object.entries(event.payload).map(([key, value]): [string, ReactNode] => [
-    labelOf({}, key.replace(/_id$/, '')),
-    /^(usr|grp|shr|fld|fil)_\w{26}$/.test(value) ? <Name id={value} fallback={value} /> : value,
-  ]);
   const footer = (
     <>
       <Button onClick={() => narrow({ action })}>{text.sameAction}</Button>
@@ -94,7 +95,7 @@ function EventDialog({ event, onClose }: { event: Event; onClose: () => void }) 
             [text.category, text.categories[event.category]],
             [text.severity, text.severities[event.severity]],
             ...Object.entries(details).filter(([, value]) => value),
-            ...payload,
+            ...payloadFacts(event.payload),
           ]}
         />
         <details className="disclosure">

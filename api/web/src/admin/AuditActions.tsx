@@ -14,6 +14,7 @@ import { NumberField } from '../forms/Fields';
 import { type Dialogs, EditDialog, runAction } from '../forms/Forms';
 import { formNumber } from '../forms/values';
 import { auditTrailText as text } from '../messages';
+import { auditExpiryEffects } from './settingsEffects';
 
 const SETTINGS = '/api/v1/enterprise/audit/settings';
 
@@ -38,7 +39,15 @@ function SettingsDialog(props: { settings: Schemas['AuditSettings']; onClose: ()
     return api.PATCH(SETTINGS, { body: { retention_days, record_reads: form.has('reads') } });
   };
   return (
-    <EditDialog title={text.settings} refreshes={['audit']} onSubmit={save} onClose={onClose}>
+    <EditDialog
+      title={text.settings}
+      refreshes={['audit']}
+      effects={(form) =>
+        auditExpiryEffects(settings.retention_days, formNumber(form, 'retention_days'))
+      }
+      onSubmit={save}
+      onClose={onClose}
+    >
       <NumberField
         name="retention_days"
         min={30}

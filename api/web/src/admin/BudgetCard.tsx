@@ -17,7 +17,7 @@ export const countsBytes = (kind: Budget['kind']): boolean => kind.endsWith('_by
 export const budgetName = (budget: Budget): string =>
   text.name(text.kinds[budget.kind], budget.target_name);
 
-const formatOf = (kind: Budget['kind']) => (amount: number) =>
+export const formatOf = (kind: Budget['kind']) => (amount: number) =>
   countsBytes(kind) ? formatBytes(amount) : formatNumber(amount);
 
 /** Returns the latest periods, oldest first. The server leaves out those without use. */

@@ -2,16 +2,17 @@ import { useQuery } from '@tanstack/react-query';
 import { ChartColumn, Pencil, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 
-import { api, fetchAll, type Schemas } from '../api/client';
+import { api, fetchAll, type Schemas, unwrap } from '../api/client';
 import { formText, Select } from '../components/Field';
 import { Page } from '../components/Page';
 import { EmptyState, Loaded } from '../components/States';
+import { formatDateTime } from '../format';
 import { BytesField, NumberField, optionsOf } from '../forms/Fields';
 import { type Dialogs, EditDialog, RowMenu, useDialogs } from '../forms/Forms';
 import { Identity } from '../forms/Identity';
 import { formBytes, formNumber } from '../forms/values';
-import { adminText, formsText } from '../messages';
-import { BudgetCard, budgetName, countsBytes } from './BudgetCard';
+import { adminText, effectsText, formsText } from '../messages';
+import { BudgetCard, budgetName, countsBytes, formatOf } from './BudgetCard';
 import { withCompanyName } from './companyName';
 import { type LimitTarget, readThresholds, ThresholdFields, useTargetFields } from './limits';
 import { AddButton } from './parts';
@@ -28,22 +29,37 @@ function BudgetDialog(props: { target?: Target; budget?: Budget; onClose: () => 
   const { target, budget, onClose } = props;
   const targets = useTargetFields(['user', 'group', 'tenant', 'partner'], target);
   const [kind, setKind] = useState(budget?.kind ?? 'egress_bytes');
-  const save = (form: FormData) =>
-    api.PUT(PATH, {
-      params: { path: targets.read() },
-      body: {
-        kind,
-        period: budget?.period ?? (formText(form, 'period') as Budget['period']),
-        limit: (countsBytes(kind) ? formBytes : formNumber)(form, 'limit') ?? 0,
-        ...readThresholds(form),
-      },
-    });
+  const read = (form: FormData) => {
+    const { target_type, target_id } = targets.read();
+    const body = {
+      kind,
+      period: budget?.period ?? (formText(form, 'period') as Budget['period']),
+      limit: (countsBytes(kind) ? formBytes : formNumber)(form, 'limit') ?? 0,
+      ...readThresholds(form),
+    };
+    return { params: { path: { target_type, target_id } }, body };
+  };
+  const save = (form: FormData) => api.PUT(PATH, read(form));
+  const effects = async (form: FormData) => {
+    const { params, body } = read(form);
+    const { budgets } = await unwrap(api.GET(PATH, { params }));
+    const old = budgets.find((one) => one.kind === kind && one.period === body.period);
+    if (!old) return [];
+    const format = formatOf(kind);
+    const name = withCompanyName(old).target_name;
+    return [
+      !budget && effectsText.replacesBudget(name, format(old.limit), format(body.limit)),
+      old.used < old.limit &&
+        old.used >= body.limit &&
+        effectsText.budgetSpent(format(old.used), formatDateTime(old.resets_at)),
+    ];
+  };
   const limit = { name: 'limit', label: text.limit, defaultValue: budget?.limit, required: true };
   const hint = budget ? undefined : text.limitHint;
   return (
     <EditDialog
       title={target ? text.titleFor(target.target_name) : text.add}
-      {...{ refreshes, onClose }}
+      {...{ refreshes, effects, onClose }}
       onSubmit={save}
     >
       {targets.fields}

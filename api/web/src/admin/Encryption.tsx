@@ -11,6 +11,7 @@ import { CopyField, labelOf } from '../forms/Fields';
 import { actionsColumn, Facts, Section, useDialogs } from '../forms/Forms';
 import { PagedTable } from '../forms/PagedTable';
 import { encryptionText as text, formsText } from '../messages';
+import { useTenantName } from './TenantName';
 
 type Status = Schemas['EncryptionStatus'];
 
@@ -82,6 +83,7 @@ function RootKey({ status }: { status: Status }) {
 
 function TenantKeys({ state }: Pick<Status, 'state'>) {
   const dialogs = useDialogs();
+  const tenantName = useTenantName();
   const rotate = (title: string, tenant_id?: string) =>
     dialogs.confirm({
       title,
@@ -104,7 +106,7 @@ function TenantKeys({ state }: Pick<Status, 'state'>) {
         refetchInterval={state === 'complete' ? 5 * POLL_MS : POLL_MS}
         empty={null}
         columns={[
-          { header: text.tenant, cell: (key) => key.tenant_name },
+          { header: text.tenant, cell: (key) => tenantName(key.tenant_name) },
           { header: text.version, cell: (key) => key.key_version },
           {
             header: text.created,
@@ -114,7 +116,9 @@ function TenantKeys({ state }: Pick<Status, 'state'>) {
           {
             ...actionsColumn,
             cell: (key) => (
-              <Button onClick={() => rotate(text.rotateOne(key.tenant_name), key.tenant_id)}>
+              <Button
+                onClick={() => rotate(text.rotateOne(tenantName(key.tenant_name)), key.tenant_id)}
+              >
                 {text.rotate}
               </Button>
             ),

@@ -14,6 +14,7 @@ import { PagedTable } from '../forms/PagedTable';
 import { MultiPicker } from '../forms/Picker';
 import { formOptional } from '../forms/values';
 import { adminText, commonText, formsText } from '../messages';
+import { DeleteGroupDialog } from './deletions';
 import { AddButton } from './parts';
 
 type Group = Schemas['Group'];
@@ -21,7 +22,7 @@ type Member = Schemas['GroupMember'];
 
 const text = adminText.groups;
 const PATH = '/api/v1/admin/groups/{id}';
-const refreshes = ['groups', 'me', 'shares', 'name'];
+const refreshes = ['groups', 'me', 'shares', 'name', 'quota'];
 
 function GroupDialog({ group, onClose }: { group?: Group; onClose: () => void }) {
   const save = (form: FormData) => {
@@ -106,14 +107,13 @@ export function Groups() {
     dialogs.open((onClose) => <GroupDialog {...{ group, onClose }} />);
   const showMembers = (group: Group) =>
     dialogs.open((onClose) => <MembersDialog {...{ group, onClose }} />);
-  const remove = ({ id, name }: Group) =>
-    dialogs.confirm({
-      title: adminText.deleteTitle(name),
-      message: text.deleteWarning,
-      submitLabel: formsText.delete,
-      refreshes,
-      onSubmit: () => api.DELETE(PATH, { params: { path: { id } } }),
-    });
+  const remove = (group: Group) =>
+    dialogs.open((onClose) => (
+      <DeleteGroupDialog
+        {...{ group, refreshes, onClose }}
+        onSubmit={() => api.DELETE(PATH, { params: { path: { id: group.id } } })}
+      />
+    ));
   return (
     <Page
       title={text.title}

@@ -26,6 +26,8 @@ import { type Choice, Picker, requireChoice } from '../forms/Picker';
 import { useDebounced } from '../useDebounced';
 import { adminText, commonText, formsText, guestsText as text } from '../messages';
 import { filterOptions, NoMatch } from './parts';
+import { guestExpiryEffects } from './settingsEffects';
+import { WaitingNotices } from './WaitingUsers';
 import { welcomeItem } from './Welcome';
 
 type Guest = Schemas['Guest'];
@@ -50,6 +52,7 @@ function PolicyDialog({ policy, onClose }: { policy: Policy; onClose: () => void
     <EditDialog
       title={text.limits}
       submitLabel={commonText.save}
+      effects={(form) => guestExpiryEffects(policy.idle_days, Number(form.get('idle_days')))}
       {...{ refreshes, onClose }}
       onSubmit={save}
     >
@@ -126,11 +129,18 @@ function GuestMenu({ guest, dialogs }: { guest: Guest; dialogs: Dialogs }) {
   );
 }
 
+const lastActive = ({ last_active_at: at }: Guest) => (at ? <Time value={at} /> : formsText.never);
+
 const columns = (dialogs: Dialogs): Column<Guest>[] => [
   {
     header: text.badge,
-    cell: ({ display_name: name, email }) => (
-      <Identity type="user" name={name} detail={name === email ? null : email} />
+    cell: (guest) => (
+      <Identity
+        type="user"
+        name={guest.display_name}
+        detail={guest.email}
+        onPhone={[text.lastActive, lastActive(guest)]}
+      />
     ),
   },
   {
@@ -153,7 +163,7 @@ const columns = (dialogs: Dialogs): Column<Guest>[] => [
   {
     header: text.lastActive,
     hideOnPhone: true,
-    cell: ({ last_active_at: at }) => (at ? <Time value={at} /> : formsText.never),
+    cell: lastActive,
   },
   { header: text.expires, hideOnPhone: true, cell: ({ expires_at: at }) => at && formatDate(at) },
   { ...actionsColumn, cell: (guest) => <GuestMenu {...{ guest, dialogs }} /> },
@@ -189,6 +199,7 @@ export function Guests() {
       {tenant?.settings.external_sharing === false && (
         <p className="notice notice-warning">{text.sharingOff}</p>
       )}
+      <WaitingNotices />
       <div className="toolbar-form narrow">
         <TextField
           type="search"

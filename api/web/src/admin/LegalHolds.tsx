@@ -21,9 +21,16 @@ import {
 } from '../forms/Forms';
 import { PagedTable } from '../forms/PagedTable';
 import { formOptional } from '../forms/values';
-import { adminText, commonText, formsText, holdsText as text, scopeText } from '../messages';
+import {
+  adminText,
+  commonText,
+  effectsText,
+  formsText,
+  holdsText as text,
+  scopeText,
+} from '../messages';
 import { AddButton } from './parts';
-import { useScope } from './Scope';
+import { scopeName, useScope } from './Scope';
 
 type Hold = Schemas['LegalHold'];
 type Item = Schemas['LegalHoldItem'];
@@ -86,9 +93,7 @@ function HoldDialog(props: { hold?: Hold; dialogs: Dialogs; onClose: () => void 
   );
 }
 
-function nameOf({ scope_type, scope_name, scope_id }: Item): string {
-  return scope_type === 'tenant' ? scopeText.types.tenant : (scope_name ?? scope_id ?? '');
-}
+const nameOf = (item: Item) => scopeName(item.scope_type, item.scope_id, item.scope_name);
 
 function Scopes({ hold, dialogs }: { hold: Hold; dialogs: Dialogs }) {
   const { id } = hold;
@@ -141,10 +146,18 @@ function Scopes({ hold, dialogs }: { hold: Hold; dialogs: Dialogs }) {
   );
 }
 
-function ExportActions({ row: { id, parts }, isActive }: { row: Export; isActive: boolean }) {
+function ExportActions({ row, isActive }: { row: Export; isActive: boolean }) {
+  const { id, parts } = row;
+  const dialogs = useDialogs();
   const numbers = Array.from({ length: isActive ? parts : 0 }, (_, index) => index + 1);
   const remove = () =>
-    void runAction(refreshes, api.DELETE(`${EXPORTS}/{id}`, { params: { path: { id } } }));
+    dialogs.confirm({
+      title: text.deleteExport,
+      message: effectsText.exportLost(formatDateTime(row.created_at)),
+      submitLabel: formsText.delete,
+      refreshes,
+      onSubmit: () => api.DELETE(`${EXPORTS}/{id}`, { params: { path: { id } } }),
+    });
   return (
     <div className="row wrap">
       {numbers.map((part) => (
@@ -157,6 +170,7 @@ function ExportActions({ row: { id, parts }, isActive }: { row: Export; isActive
         </Button>
       ))}
       <IconButton icon={Trash2} label={text.deleteExport} onClick={remove} />
+      {dialogs.element}
     </div>
   );
 }

@@ -9,6 +9,7 @@ import { Section } from '../forms/Forms';
 import { formsText, lostFilesText as text } from '../messages';
 import { RepairButton } from './backups/RepairButton';
 import { polled } from './Repair';
+import { TenantName } from './TenantName';
 
 type LostFile = Schemas['LostFile'];
 
@@ -44,7 +45,7 @@ function Files({ lostChunks }: { lostChunks: number }) {
   });
   const files = query.data?.pages.flatMap((page) => page.files) ?? [];
   const columns: Column<LostFile>[] = [
-    { header: text.tenant, cell: (file) => file.tenant_name },
+    { header: text.tenant, cell: (file) => <TenantName name={file.tenant_name} /> },
     { header: text.share, cell: (file) => file.share_name },
     { header: text.path, cell: (file) => <span className="wrap-anywhere">{file.path}</span> },
     { header: text.version, cell: (file) => file.version },

@@ -118,7 +118,7 @@ function Result({ latest, kept }: { latest: Offboarding; kept: Schemas['Belongin
           columns={[
             {
               header: text.counts.skipped,
-              cell: ({ resource_id: id }) => <Name id={id} fallback={id} />,
+              cell: ({ resource_id: id }) => <Name id={id} />,
             },
             { header: text.reason, cell: ({ reason }) => text.reasons[reason] ?? reason },
           ]}
@@ -171,7 +171,8 @@ function useOffboarding(id: string, successorId: string, onStarted: () => void) 
 /** Previews, starts and follows the off-boarding of a user. */
 function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void }) {
   const [successor, setSuccessor] = useState<Choice | null>(null);
-  const [revokes, setRevokes] = useState(false);
+  // The leaver may have kept the URLs.
+  const [revokes, setRevokes] = useState(true);
   const [wipes, setWipes] = useState(false);
   const [kept, setKept] = useState<string[]>([]);
   const [repeats, setRepeats] = useState(false);
@@ -185,7 +186,7 @@ function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void 
   );
   const result = repeats ? null : latest.data;
   const repeat = () => {
-    setRevokes(result?.revoke_links ?? false);
+    setRevokes(result?.revoke_links ?? true);
     setRepeats(true);
   };
   const footer = (

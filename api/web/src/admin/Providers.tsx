@@ -22,7 +22,8 @@ import {
 import { changedFields, formNumber, formOptional } from '../forms/values';
 import { adminText, commonText, formsText, providersText as text } from '../messages';
 import { AddButton } from './parts';
-import { patchTenant, tenantQuery } from './Settings';
+import { patchTenant } from './Settings';
+import { tenantQuery } from './TenantName';
 
 export type Provider = Schemas['Provider'];
 type Kind = Provider['kind'];

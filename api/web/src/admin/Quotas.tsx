@@ -2,13 +2,14 @@ import { queryOptions, useQuery } from '@tanstack/react-query';
 import { Gauge, Pencil, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 
-import { api, fetchAll, type Schemas, unwrap } from '../api/client';
+import { api, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { Checkbox, Select, TextField } from '../components/Field';
 import { Page } from '../components/Page';
 import { EmptyState, Loaded } from '../components/States';
 import { toast } from '../components/Toast';
 import { formatBytes, formatNumber } from '../format';
+import { listNames } from '../forms/effects';
 import { BytesField, NumberField, optionsOf } from '../forms/Fields';
 import {
   actionsColumn,
@@ -24,10 +25,12 @@ import { Identity, Name } from '../forms/Identity';
 import { PagedTable } from '../forms/PagedTable';
 import { StorageChart, UsageMeter } from '../forms/Usage';
 import { formBytes, formNumber, formOptional } from '../forms/values';
-import { adminText, commonText, formsText } from '../messages';
+import { adminText, commonText, effectsText, formsText } from '../messages';
 import { withCompanyName } from './companyName';
+import { groupSharesQuery } from './groupShares';
 import { type LimitTarget, readThresholds, ThresholdFields, useTargetFields } from './limits';
 import { AddButton } from './parts';
+import { defaultQuotaEffects, paramsOf, quotaEffects, quotasQuery } from './quotaEffects';
 import { LIMIT_SETTERS, useActsAs } from './roles';
 
 type Quota = Schemas['QuotaSummary'];
@@ -36,16 +39,6 @@ const text = adminText.quotas;
 const PATH = '/api/v1/quotas/{target_type}/{target_id}';
 const TOP_USERS = 6;
 const refreshes = ['quota', 'users', 'shares'];
-
-/** Every quota that the user administers. */
-export const quotasQuery = queryOptions({
-  queryKey: ['quota', 'all'],
-  queryFn: () =>
-    fetchAll(
-      (query) => api.GET('/api/v1/quotas', { params: { query } }),
-      (page) => page.quotas.map(withCompanyName),
-    ),
-});
 
 const quotaDefaultsQuery = queryOptions({
   queryKey: ['quota', 'defaults'],
@@ -56,10 +49,6 @@ const quotaDefaultsQuery = queryOptions({
 export function useDefaultQuotaText(): string {
   const bytes = useQuery(quotaDefaultsQuery).data?.user_limit_bytes;
   return bytes == null ? formsText.noLimit : text.byDefault(formatBytes(bytes));
-}
-
-function paramsOf({ target_type, target_id }: Omit<LimitTarget, 'target_name'>) {
-  return { path: { target_type: `${target_type}s` as const, target_id } };
 }
 
 function EnforcementFields({ quota }: { quota?: Quota }) {
@@ -111,9 +100,40 @@ function EnforcementFields({ quota }: { quota?: Quota }) {
   );
 }
 
+/** Says which team folders a group's quota limits. */
+function GroupScope({ group: { target_id, target_name } }: { group: LimitTarget }) {
+  const names = useQuery(groupSharesQuery(target_id, target_name)).data;
+  if (!names) return null;
+  return (
+    <p className={`notice wrap-anywhere ${names.length === 0 ? 'notice-warning' : ''}`}>
+      {names.length === 0
+        ? effectsText.groupOwnsNothing(target_name)
+        : effectsText.groupOwns(listNames(names))}
+    </p>
+  );
+}
+
+function GroupDetail({ group: { target_id, target_name } }: { group: LimitTarget }) {
+  const names = useQuery(groupSharesQuery(target_id, target_name)).data;
+  if (!names) return adminText.levels.group;
+  return names.length === 0
+    ? effectsText.limitsNothing
+    : effectsText.limitsFolders(listNames(names));
+}
+
 export function QuotaDialog(props: { target?: LimitTarget; quota?: Quota; onClose: () => void }) {
   const { target, quota, onClose } = props;
-  const targets = useTargetFields(['user', 'group', 'share', 'tenant', 'partner'], target);
+  const targets = useTargetFields(['user', 'group', 'share', 'tenant', 'partner'], target, {
+    group: effectsText.groupFolders,
+  });
+  const effects = (form: FormData) =>
+    quotaEffects({
+      target: targets.read(),
+      limit: formBytes(form, 'limit_bytes') ?? 0,
+      isSoft: form.get('limit_type') === 'soft',
+      isEdit: quota !== undefined,
+      isExempt: form.has('exempt'),
+    });
   const save = async (form: FormData) => {
     const params = paramsOf(targets.read());
     const body = {
@@ -135,10 +155,11 @@ export function QuotaDialog(props: { target?: LimitTarget; quota?: Quota; onClos
   return (
     <EditDialog
       title={target ? text.titleFor(target.target_name) : text.add}
-      {...{ refreshes, onClose }}
+      {...{ refreshes, effects, onClose }}
       onSubmit={save}
     >
       {targets.fields}
+      {targets.chosen?.target_type === 'group' && <GroupScope group={targets.chosen} />}
       <BytesField
         name="limit_bytes"
         label={text.limit}
@@ -234,7 +255,11 @@ function DefaultQuota() {
     <Section card title={text.defaultTitle}>
       <Loaded query={useQuery(quotaDefaultsQuery)}>
         {({ user_limit_bytes: bytes }) => (
-          <InlineForm refreshes={refreshes} onSubmit={save}>
+          <InlineForm
+            refreshes={refreshes}
+            effects={(form) => defaultQuotaEffects(bytes, formBytes(form, 'bytes'))}
+            onSubmit={save}
+          >
             <div className="columns">
               <BytesField
                 key={bytes}
@@ -295,15 +320,18 @@ export function Quotas() {
           label={text.title}
           queryKey={['quota', 'page']}
           fetchPage={(query) => api.GET('/api/v1/quotas', { params: { query } })}
-          rowsOf={(page) => page.quotas}
+          rowsOf={(page) => page.quotas.map(withCompanyName)}
           rowKey={(quota) => quota.id}
           empty={<EmptyState icon={Gauge} title={text.empty} hint={text.emptyHint} />}
           columns={[
             {
               header: adminText.appliesTo,
-              cell: ({ target_type: type, target_name }) => (
-                <Identity type={type} name={target_name} detail={adminText.levels[type]} />
-              ),
+              cell: (quota) => {
+                const { target_type: type, target_name: name } = quota;
+                const detail =
+                  type === 'group' ? <GroupDetail group={quota} /> : adminText.levels[type];
+                return <Identity {...{ type, name, detail }} />;
+              },
             },
             {
               header: text.usage,

@@ -2,6 +2,7 @@ import { CalendarClock, Pencil, Trash2, X } from 'lucide-react';
 import { useState } from 'react';
 
 import { api, type Schemas, unwrap } from '../api/client';
+import { UserError } from '../api/errors';
 import { Button, IconButton } from '../components/Button';
 import { formText, Select, TextField } from '../components/Field';
 import { Page } from '../components/Page';
@@ -9,6 +10,7 @@ import { EmptyState } from '../components/States';
 import { toast } from '../components/Toast';
 import { fetchSourceWarning } from '../files/SourceWarning';
 import { formatBytes } from '../format';
+import { listNames } from '../forms/effects';
 import { NumberField, optionsOf } from '../forms/Fields';
 import {
   actionsColumn,
@@ -23,6 +25,7 @@ import { formNumber } from '../forms/values';
 import {
   adminText,
   commonText,
+  effectsText,
   filesText,
   formsText,
   retentionText as text,
@@ -30,13 +33,35 @@ import {
 } from '../messages';
 import { fetchConnectors } from './connectors/model';
 import { AddButton } from './parts';
-import { useScope } from './Scope';
+import { scopeName, useScope } from './Scope';
 
 type Policy = Schemas['RetentionPolicy'];
 
 const POLICIES = '/api/v1/enterprise/retention-policies';
 const FILES_SHOWN = 10;
 const refreshes = ['retention-policies'];
+
+const scopesOf = ({ scope_type, scope_ids, scope_names }: Policy) =>
+  scope_ids.map((id, at) => ({ id, name: scopeName(scope_type, id, scope_names[at]) }));
+
+/** Says which protection an edit ends. `keptIds` are the scopes that stay. */
+function findWeakening(
+  policy: Policy,
+  type: Policy['scope_type'],
+  keptIds: string[],
+  days: number,
+) {
+  const { minimum_days: old, scope_type: oldType } = policy;
+  if (!old) return [];
+  const dropped =
+    oldType === 'tenant'
+      ? [scopeText.types.tenant]
+      : scopesOf(policy).flatMap(({ id, name }) => (keptIds.includes(id) ? [] : [name]));
+  return [
+    days < old && effectsText.shorterMinimum(text.dayCount(days), text.dayCount(old)),
+    type !== 'tenant' && dropped.length > 0 && effectsText.uncovered(listNames(dropped)),
+  ];
+}
 
 /** The files of the tenant, a user or a group can be in any connector's share. */
 async function placesOf(type: Policy['scope_type'], ids: string[]): Promise<string[]> {
@@ -121,15 +146,20 @@ function PolicyDialog(props: { policy?: Policy; dialogs: Dialogs; onClose: () =>
   const { policy, dialogs, onClose } = props;
   const scope = useScope(policy?.scope_type ?? 'share');
   const [removed, setRemoved] = useState<string[]>([]);
-  const kept = (policy?.scope_type === scope.type ? policy.scope_ids : [])
-    .map((id, index) => ({ id, name: policy?.scope_names[index] ?? id }))
-    .filter(({ id }) => !removed.includes(id));
+  const scopes = policy?.scope_type === scope.type ? scopesOf(policy) : [];
+  const kept = scopes.filter(({ id }) => !removed.includes(id));
+  const keptIds = kept.map(({ id }) => id);
+  const effects = (form: FormData) => {
+    const days = formNumber(form, 'minimum_days') ?? 0;
+    if (!days && formNumber(form, 'retention_days') === null) throw new UserError(text.noTerm);
+    return policy ? findWeakening(policy, scope.type, keptIds, days) : [];
+  };
   const save = async (form: FormData) => {
     const added = scope.isChosen || kept.length === 0 ? await scope.resolve(form) : undefined;
     const body = {
       name: formText(form, 'name'),
       scope_type: scope.type,
-      scope_ids: [...kept.map(({ id }) => id), ...(added ? [added] : [])],
+      scope_ids: [...keptIds, ...(added ? [added] : [])],
       trigger: formText(form, 'trigger') as Policy['trigger'],
       minimum_days: formNumber(form, 'minimum_days') ?? 0,
       retention_days: formNumber(form, 'retention_days') ?? null,
@@ -164,7 +194,7 @@ function PolicyDialog(props: { policy?: Policy; dialogs: Dialogs; onClose: () =>
     <EditDialog
       title={policy ? text.edit : text.add}
       submitLabel={policy ? commonText.save : text.add}
-      {...{ refreshes, onClose }}
+      {...{ refreshes, effects, onClose }}
       onSubmit={save}
     >
       <TextField name="name" label={formsText.name} defaultValue={policy?.name} required />
@@ -232,7 +262,10 @@ export function Retention() {
           {
             header: scopeText.type,
             hideOnPhone: true,
-            cell: ({ scope_names }) => scope_names.join(', ') || scopeText.types.tenant,
+            cell: (row) =>
+              scopesOf(row)
+                .map(({ name }) => name)
+                .join(', ') || scopeText.types.tenant,
           },
           { header: text.trigger, hideOnPhone: true, cell: (row) => text.triggers[row.trigger] },
           {

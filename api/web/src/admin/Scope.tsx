@@ -9,6 +9,13 @@ import { scopeText as text } from '../messages';
 
 type ScopeType = Schemas['ScopeType'];
 
+/** Names a scope. The server has no name for one that is deleted, or sends its id instead. */
+export function scopeName(type: ScopeType, id?: string | null, name?: string | null): string {
+  if (type === 'tenant') return text.types.tenant;
+  if (name && name !== id) return name;
+  return type === 'group' ? text.deletedGroup : text.deleted;
+}
+
 /** The fields that name what a legal hold or a retention policy covers. */
 export function useScope(initial: ScopeType) {
   const [type, setType] = useState(initial);

@@ -1,4 +1,4 @@
-import { queryOptions, useQuery } from '@tanstack/react-query';
+import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
 
 import { SecondFactorPolicy } from '../account/SecondFactor';
@@ -15,37 +15,37 @@ import { CompanyBrand } from './Brand';
 import { CorsOrigins } from './CorsOrigins';
 import { OfflinePolicy } from './OfflinePolicy';
 import { useActsAs } from './roles';
+import { linkPolicyEffects, storageEffects } from './settingsEffects';
+import { tenantQuery } from './TenantName';
 
 const text = adminText.settings;
 const refreshes = ['tenant', 'config', 'links'];
-
-export const tenantQuery = queryOptions({
-  queryKey: ['tenant'],
-  queryFn: () => unwrap(api.GET('/api/v1/admin/tenant')),
-});
 
 export const patchTenant = (body: Schemas['PatchTenantDetails']) =>
   api.PATCH('/api/v1/admin/tenant', { body });
 
 function Storage({ tenant }: { tenant: Schemas['TenantDetails'] }) {
   const { settings } = tenant;
-  const save = (form: FormData) =>
-    patchTenant({
-      settings: changedFields(settings, {
-        max_file_size_bytes: formBytes(form, 'max_file_size_bytes') ?? undefined,
-        default_share_quota_bytes: formBytes(form, 'default_share_quota_bytes'),
-        trash_retention_days: formNumber(form, 'trash_retention_days') ?? undefined,
-        version_retention_days: formNumber(form, 'version_retention_days') ?? undefined,
-        max_versions: formNumber(form, 'max_versions'),
-        dedup_scope: formText(form, 'dedup_scope') as Schemas['DedupScope'],
-      }),
+  const read = (form: FormData) =>
+    changedFields(settings, {
+      max_file_size_bytes: formBytes(form, 'max_file_size_bytes') ?? undefined,
+      default_share_quota_bytes: formBytes(form, 'default_share_quota_bytes'),
+      trash_retention_days: formNumber(form, 'trash_retention_days') ?? undefined,
+      version_retention_days: formNumber(form, 'version_retention_days') ?? undefined,
+      max_versions: formNumber(form, 'max_versions'),
+      dedup_scope: formText(form, 'dedup_scope') as Schemas['DedupScope'],
     });
+  const save = (form: FormData) => patchTenant({ settings: read(form) });
   const days = (name: `${'trash' | 'version'}_retention_days`, label: string) => (
     <NumberField {...{ name, label }} defaultValue={settings[name]} min={0} required />
   );
   return (
     <Section card title={text.storage}>
-      <InlineForm refreshes={refreshes} onSubmit={save}>
+      <InlineForm
+        refreshes={refreshes}
+        effects={(form) => storageEffects(settings, read(form))}
+        onSubmit={save}
+      >
         <div className="columns">
           <BytesField
             name="max_file_size_bytes"
@@ -80,20 +80,23 @@ function Storage({ tenant }: { tenant: Schemas['TenantDetails'] }) {
 }
 
 function LinkPolicy({ settings }: { settings: Schemas['TenantDetails']['settings'] }) {
-  const save = (form: FormData) =>
-    patchTenant({
-      settings: changedFields(settings, {
-        external_sharing: form.has('external_sharing'),
-        link_password_required: form.has('link_password_required'),
-        link_max_lifetime_days: formNumber(form, 'link_max_lifetime_days'),
-      }),
+  const read = (form: FormData) =>
+    changedFields(settings, {
+      external_sharing: form.has('external_sharing'),
+      link_password_required: form.has('link_password_required'),
+      link_max_lifetime_days: formNumber(form, 'link_max_lifetime_days'),
     });
+  const save = (form: FormData) => patchTenant({ settings: read(form) });
   const toggle = (name: 'external_sharing' | 'link_password_required', label: string) => (
     <Checkbox {...{ name, label }} defaultChecked={settings[name]} />
   );
   return (
     <Section card title={text.links} description={text.linksHint}>
-      <InlineForm refreshes={refreshes} onSubmit={save}>
+      <InlineForm
+        refreshes={refreshes}
+        effects={(form) => linkPolicyEffects(settings, read(form))}
+        onSubmit={save}
+      >
         <div className="choices">
           {toggle('external_sharing', text.linksOn)}
           {toggle('link_password_required', text.linkPassword)}

@@ -307,7 +307,9 @@ export function SingleSignOn() {
     enabled: id !== own,
   }).data;
   const description =
-    id === own ? text.description : text.ofTenant(companyName(other?.display_name ?? id));
+    id === own
+      ? text.description
+      : text.ofTenant(companyName(other?.display_name ?? other?.name ?? '…'));
   return (
     <Page title={text.title} description={description}>
       <Loaded query={query}>

@@ -52,7 +52,8 @@ import { editBrand } from './Brand';
 import { AddBudget, BudgetList } from './Budgets';
 import { companyName } from './companyName';
 import { AddButton, NoMatch, showCredentials, StatusBadge } from './parts';
-import { QuotaDialog, quotasQuery } from './Quotas';
+import { quotasQuery } from './quotaEffects';
+import { QuotaDialog } from './Quotas';
 import { useActsAs } from './roles';
 import { deletionActions, Deletions, useDeletions } from './tenants/Deletions';
 import { exportTenant, importTenant, Transfers } from './tenants/Transfers';
@@ -101,7 +102,11 @@ function useColumns(
       header: adminText.levels[type],
       cell: (row) => (
         <div className="row">
-          <Identity type={type} name={nameOf(row)} detail={row.name} />
+          <Identity
+            type={type}
+            name={nameOf(row)}
+            detail={companyName(row.name) === row.name && row.name}
+          />
           {row.id === ownId && <span className="badge badge-accent">{tenants.yours}</span>}
         </div>
       ),

@@ -11,7 +11,8 @@ import { Select, TextField } from '../components/Field';
 import { Table } from '../components/Table';
 import { formatNumber } from '../format';
 import { type Dialogs, Facts, refresh } from '../forms/Forms';
-import { adminText, commonText, formsText, userImportText as text } from '../messages';
+import { adminText, commonText, formsText, userImportText as text, waitingText } from '../messages';
+import { useAccountLinks } from './AccountLinks';
 import { useCanMail } from './Welcome';
 
 type Report = Schemas['UserImportReport'];
@@ -148,10 +149,14 @@ function Results({ report }: { report: Report }) {
 
 function ImportDialog({ hasPasswords, onClose }: { hasPasswords: boolean; onClose: () => void }) {
   const [file, setFile] = useState<File>();
-  const [welcome, setWelcome] = useState('');
+  const [chosenWelcome, setWelcome] = useState<string>();
   // Undefined until the user has chosen one for this file.
   const [encoding, setEncoding] = useState<string>();
   const canMail = useCanMail();
+  const hasProvider = useAccountLinks() !== undefined;
+  // Without single sign-on, a link is the only way in.
+  const needsLinks = hasPasswords && !hasProvider;
+  const welcome = chosenWelcome ?? (needsLinks ? (canMail ? 'mail' : 'link') : '');
   const run = useMutation({
     mutationFn: (input: { file: File; isDryRun: boolean }) =>
       send(input.file, { welcome, encoding: encoding ?? '' }, input.isDryRun),
@@ -177,7 +182,7 @@ function ImportDialog({ hasPasswords, onClose }: { hasPasswords: boolean; onClos
         <Button
           variant="primary"
           busy={run.isPending}
-          disabled={!file}
+          disabled={!file || canMail === undefined}
           onClick={() => file && !run.isPending && run.mutate({ file, isDryRun: !report })}
         >
           {report ? text.submit : text.check}
@@ -223,6 +228,7 @@ function ImportDialog({ hasPasswords, onClose }: { hasPasswords: boolean; onClos
         {!isDone && hasPasswords && (
           <Select
             label={text.welcome}
+            hint={needsLinks && !welcome ? waitingText.later : undefined}
             options={options}
             value={welcome}
             disabled={run.isPending}

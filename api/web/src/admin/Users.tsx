@@ -50,13 +50,16 @@ import {
 import { LinkAllButton, useLinkItem } from './AccountLinks';
 import { type Address, parseAddresses } from './addresses';
 import { addUsers } from './addUsers';
+import { DeleteUserDialog } from './deletions';
 import { offboardingItem } from './Offboarding';
 import { AddButton, filterOptions, NoMatch, showCredentials, StatusBadge } from './parts';
 import { applyOrWarn } from './PauseWarning';
+import { findExcess } from './quotaEffects';
 import { useDefaultQuotaText } from './Quotas';
 import { rankOf } from './roles';
 import { PausedBadge, useUndecided } from './undecided';
 import { ImportButton } from './UserImport';
+import { WaitingBadge, WaitingNotices } from './WaitingUsers';
 import { welcomeItem } from './Welcome';
 
 type User = Schemas['User'];
@@ -77,6 +80,11 @@ async function setPassword(dialogs: Dialogs, user: User, chosen?: string): Promi
   const { password } = await unwrap(api.POST(`${PATH}/password`, request));
   if (password) showCredentials(dialogs, user.email ?? '', password);
   else toast(text.passwordChanged);
+}
+
+async function quotaEffects(user: User, limit: number | null) {
+  const target = { target_type: 'user', target_id: user.id, target_name: nameOf(user) } as const;
+  return limit === null || limit === user.quota_bytes ? [] : [await findExcess(target, limit)];
 }
 
 function UserDialog(props: { user?: User; dialogs: Dialogs; onClose: () => void }) {
@@ -117,6 +125,7 @@ function UserDialog(props: { user?: User; dialogs: Dialogs; onClose: () => void 
     <EditDialog
       title={user ? text.edit : text.add}
       submitLabel={user ? commonText.save : text.add}
+      effects={user && ((form) => quotaEffects(user, formBytes(form, 'quota_bytes')))}
       {...{ refreshes, onClose }}
       onSubmit={save}
     >
@@ -227,13 +236,12 @@ function UserMenu({ user, dialogs }: { user: User; dialogs: Dialogs }) {
     apply: () => api.DELETE(PATH, { params }),
   };
   const remove = () =>
-    dialogs.confirm({
-      title: deletion.title,
-      message: text.deleteWarning,
-      submitLabel: deletion.submitLabel,
-      refreshes,
-      onSubmit: () => (user.is_guest ? deletion.apply() : applyOrWarn(dialogs, deletion)),
-    });
+    dialogs.open((onClose) => (
+      <DeleteUserDialog
+        {...{ user, name, refreshes, onClose }}
+        onSubmit={() => (user.is_guest ? deletion.apply() : applyOrWarn(dialogs, deletion))}
+      />
+    ));
   const isOther = user.id !== me.id;
   const isGuest = user.is_guest ?? false;
   const isSuspended = user.status === 'suspended';
@@ -281,8 +289,15 @@ function UserStatus({ user: { id, status } }: { user: User }) {
   if (status === 'suspended' && data?.offboarded_user_ids.includes(id)) {
     return <span className="badge">{offboardingText.offboarded}</span>;
   }
-  return <StatusBadge status={status} />;
+  return (
+    <span className="badges">
+      <StatusBadge status={status} />
+      <WaitingBadge id={id} />
+    </span>
+  );
 }
+
+const lastSignIn = ({ last_login_at: at }: User) => (at ? <Time value={at} /> : formsText.never);
 
 export function Users() {
   const withoutQuota = useDefaultQuotaText();
@@ -311,6 +326,7 @@ export function Users() {
         </>
       }
     >
+      <WaitingNotices dialogs={dialogs} />
       <div className="toolbar-form narrow">
         <TextField
           type="search"
@@ -333,7 +349,14 @@ export function Users() {
         columns={[
           {
             header: text.user,
-            cell: (user) => <Identity type="user" name={nameOf(user)} detail={user.email} />,
+            cell: (user) => (
+              <Identity
+                type="user"
+                name={nameOf(user)}
+                detail={user.email}
+                onPhone={[text.lastSignIn, lastSignIn(user)]}
+              />
+            ),
           },
           {
             header: text.role,
@@ -357,7 +380,7 @@ export function Users() {
           {
             header: text.lastSignIn,
             hideOnPhone: true,
-            cell: ({ last_login_at: at }) => (at ? <Time value={at} /> : formsText.never),
+            cell: lastSignIn,
           },
           { ...actionsColumn, cell: (user) => <UserMenu user={user} dialogs={dialogs} /> },
         ]}

@@ -57,7 +57,7 @@ function WelcomeDialog(props: { user: Recipient; dialogs: Dialogs; onClose: () =
     <EditDialog
       title={text.send}
       submitLabel={canMail === false ? text.createLink : text.send}
-      refreshes={[]}
+      refreshes={['users']}
       onSubmit={send}
       onClose={onClose}
     >

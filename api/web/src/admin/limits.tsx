@@ -20,20 +20,30 @@ export interface LimitTarget<L extends Level = Level> {
 }
 
 /** The fields that choose whom a limit applies to, unless `fixed` says so already. */
-export function useTargetFields<L extends Level>(levels: [L, ...L[]], fixed?: LimitTarget<L>) {
+export function useTargetFields<L extends Level>(
+  levels: [L, ...L[]],
+  fixed?: LimitTarget<L>,
+  labels: Partial<Record<Level, string>> = {},
+) {
   const me = useMe();
   const actsAs = useActsAs();
   const [level, setLevel] = useState(levels[0]);
   const [choice, setChoice] = useState<Choice | null>(null);
   const chosen: Level = level;
-  const read = () => {
-    if (fixed) return { target_type: fixed.target_type, target_id: fixed.target_id };
-    const isOwn = chosen === 'tenant' || chosen === 'partner';
-    return { target_type: level, target_id: isOwn ? me[`${chosen}_id`] : requireChoice(choice).id };
+  const read = (): LimitTarget<L> => {
+    if (fixed) return fixed;
+    if (chosen === 'tenant' || chosen === 'partner')
+      return {
+        target_type: level,
+        target_id: me[`${chosen}_id`],
+        target_name: text.ownLevels[chosen],
+      };
+    const { id, name } = requireChoice(choice);
+    return { target_type: level, target_id: id, target_name: name };
   };
   const options = levels
     .filter((one) => actsAs(LIMIT_SETTERS[one]))
-    .map((value) => ({ value, label: text.ownLevels[value] }));
+    .map((value) => ({ value, label: labels[value] ?? text.ownLevels[value] }));
   const fields = !fixed && (
     <div className="choices">
       <Select
@@ -58,7 +68,7 @@ export function useTargetFields<L extends Level>(levels: [L, ...L[]], fixed?: Li
       )}
     </div>
   );
-  return { fields, read };
+  return { fields, read, chosen: (fixed ?? choice) ? read() : undefined };
 }
 
 const THRESHOLDS = { warning_threshold_1: 70, warning_threshold_2: 85, warning_threshold_3: 95 };

@@ -55,6 +55,7 @@ export function BytesField(props: BytesFieldProps) {
             required={required}
             placeholder={required ? undefined : placeholder}
           />
+          <input type="hidden" name={`${name}.exact`} value={defaultValue ?? ''} />
           <select
             className="input unit"
             name={`${name}.unit`}

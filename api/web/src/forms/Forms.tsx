@@ -11,6 +11,7 @@ import { FormDialog } from '../components/Dialog';
 import { Menu, type MenuEntry } from '../components/Menu';
 import { toast, toastError } from '../components/Toast';
 import { commonText, formsText } from '../messages';
+import { type FindEffects, useEffectsQuestion } from './effects';
 
 /** Refetches the queries whose keys start with one of `keys`. */
 export async function refresh(keys: string[]): Promise<void> {
@@ -39,25 +40,32 @@ export function useOptimisticValue<T>(
   return [pending ? pending.value : saved, set] as const;
 }
 
-/** Focuses the field that a validation error is about, and puts its label into the message. */
+/** Names a form's fields by their labels in a validation error, and focuses the one it is about. */
 function blameField(error: unknown, fields: HTMLElement | null): unknown {
-  const detail = error instanceof ApiError ? error.body?.detail : undefined;
+  if (!(error instanceof ApiError) || error.code !== 'VALIDATION') return error;
+  const find = (name: string) =>
+    fields?.querySelector<HTMLInputElement>(`[name="${CSS.escape(name)}"]`);
+  const message = errorMessage(error).replace(/\b[a-z]+(?:_[a-z]+)+\b/gi, (name) => {
+    const label = find(name.toLowerCase())?.labels?.[0]?.textContent;
+    return label ? formsText.quoted(label) : name;
+  });
+  const detail = error.body?.detail;
   const name = Array.isArray(detail) && detail[0]?.loc.findLast((key) => typeof key === 'string');
-  const input = name
-    ? fields?.querySelector<HTMLInputElement>(`[name="${CSS.escape(name)}"]`)
-    : null;
+  const input = name ? find(name) : null;
   const label = input?.labels?.[0]?.textContent;
-  if (!input || !label) return error;
+  if (!input || !label) return new UserError(message);
   input.closest('details')?.setAttribute('open', '');
   input.focus();
-  return new UserError(formsText.fieldError(label, errorMessage(error)));
+  return new UserError(formsText.fieldError(label, message));
 }
 
 type Submit = (form: FormData) => Promise<unknown>;
 
-function useSubmit(onSubmit: Submit, refreshes: string[]) {
+function useSubmit(onSubmit: Submit, refreshes: string[], effects?: FindEffects) {
   const fields = useRef<HTMLDivElement>(null);
+  const question = useEffectsQuestion(effects);
   const submit = async (form: FormData) => {
+    await question.confirm(form);
     try {
       await onSubmit(form);
     } catch (error) {
@@ -67,23 +75,27 @@ function useSubmit(onSubmit: Submit, refreshes: string[]) {
       void refresh(refreshes);
     }
   };
-  return { fields, submit };
+  return { fields, submit, question: question.element };
 }
 
 interface EditDialogProps extends Omit<ComponentProps<typeof FormDialog>, 'submitLabel'> {
   submitLabel?: string;
   refreshes: string[];
+  /** The user must confirm these before the form is saved. */
+  effects?: FindEffects;
 }
 
 /** A `FormDialog` whose fields are named as in the API. */
 export function EditDialog(props: EditDialogProps) {
-  const { submitLabel = commonText.save, refreshes, onSubmit, children, ...dialog } = props;
-  const { fields, submit } = useSubmit(onSubmit, refreshes);
+  const { submitLabel = commonText.save, refreshes, effects, onSubmit, ...rest } = props;
+  const { children, ...dialog } = rest;
+  const { fields, submit, question } = useSubmit(onSubmit, refreshes, effects);
   return (
     <FormDialog {...dialog} submitLabel={submitLabel} onSubmit={submit}>
       <div className="stack" ref={fields}>
         {children}
       </div>
+      {question}
     </FormDialog>
   );
 }
@@ -94,6 +106,7 @@ interface InlineFormProps {
   /** Empties the fields after a success. */
   resets?: boolean;
   refreshes: string[];
+  effects?: FindEffects;
   onSubmit: Submit;
   children: ReactNode;
 }
@@ -101,7 +114,7 @@ interface InlineFormProps {
 /** The same as `EditDialog`, as part of a page. */
 export function InlineForm(props: InlineFormProps) {
   const { submitLabel = commonText.save, successMessage = formsText.saved } = props;
-  const { fields, submit } = useSubmit(props.onSubmit, props.refreshes);
+  const { fields, submit, question } = useSubmit(props.onSubmit, props.refreshes, props.effects);
   const saving = useMutation({ mutationFn: submit });
   return (
     <form
@@ -119,6 +132,7 @@ export function InlineForm(props: InlineFormProps) {
       <div className="stack" ref={fields}>
         {props.children}
       </div>
+      {question}
       {saving.isError && (
         <p className="notice notice-danger" role="alert">
           {errorMessage(saving.error)}

@@ -31,10 +31,12 @@ interface IdentityProps {
   type: string;
   name: string;
   detail?: ReactNode;
+  /** A third line for a column that a phone hides. */
+  onPhone?: [label: string, value: ReactNode];
 }
 
 /** A picture and a name, with a second line. */
-export function Identity({ type, name, detail }: IdentityProps) {
+export function Identity({ type, name, detail, onPhone }: IdentityProps) {
   const Icon = ICONS[type];
   return (
     <span className="identity">
@@ -48,6 +50,11 @@ export function Identity({ type, name, detail }: IdentityProps) {
       <span className="grow">
         <span className="identity-name">{name}</span>{' '}
         {detail && detail !== name && <span className="small muted">{detail}</span>}
+        {onPhone && (
+          <span className="small muted phone-only identity-line">
+            {formsText.labelled(onPhone[0])} {onPhone[1]}
+          </span>
+        )}
       </span>
     </span>
   );

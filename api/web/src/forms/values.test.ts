@@ -23,11 +23,14 @@ test('a size survives being shown and saved', () => {
   const sizes = fc.option(fc.oneof(fc.maxSafeNat(), round));
   const survives = fc.property(sizes, (bytes) => {
     const { amount, unit } = splitBytes(bytes);
-    expect(formBytes(form({ size: amount, 'size.unit': String(unit) }), 'size')).toBe(bytes);
+    const fields = { size: amount, 'size.unit': String(unit), 'size.exact': String(bytes ?? '') };
+    expect(formBytes(form(fields), 'size')).toBe(bytes);
   });
   fc.assert(survives, { seed: 1, numRuns: 5000 });
   expect(splitBytes(1.5e9)).toEqual({ amount: '1.5', unit: 3 });
-  expect(splitBytes(5 * 2 ** 30)).toEqual({ amount: '5.36870912', unit: 3 });
+  expect(splitBytes(5 * 2 ** 30)).toEqual({ amount: '5.4', unit: 3 });
+  const edited = { size: '6', 'size.unit': '3', 'size.exact': String(5 * 2 ** 30) };
+  expect(formBytes(form(edited), 'size')).toBe(6e9);
 });
 
 test.each([

@@ -17,19 +17,24 @@ export function formNumber(form: FormData, name: string): number | null {
   return text ? Number(text) : null;
 }
 
-/** Reads a `BytesField`. */
+/** Reads a `BytesField`. If it is unchanged, it keeps the exact size that it shows rounded. */
 export function formBytes(form: FormData, name: string): number | null {
   const amount = formNumber(form, name);
-  const factor = BYTES_PER_UNIT[formNumber(form, `${name}.unit`) ?? 0] ?? 1;
-  return amount === null ? null : Math.round(amount * factor);
+  if (amount === null) return null;
+  const unit = formNumber(form, `${name}.unit`) ?? 0;
+  const exact = formNumber(form, `${name}.exact`);
+  const shown = splitBytes(exact);
+  if (exact !== null && Number(shown.amount) === amount && shown.unit === unit) return exact;
+  return Math.round(amount * (BYTES_PER_UNIT[unit] ?? 1));
 }
 
-/** Picks the largest unit that shows the size exactly, so that saving a form does not round it. */
+/** Picks the largest unit. An amount with more than three decimals is rounded to one. */
 export function splitBytes(bytes: number | null | undefined): { amount: string; unit: number } {
   if (!bytes) return { amount: bytes === 0 ? '0' : '', unit: GB };
-  const isExact = (size: number) => Math.round((bytes / size) * size) === bytes;
-  const unit = BYTES_PER_UNIT.findLastIndex((size) => bytes >= size && isExact(size));
-  return { amount: String(bytes / (BYTES_PER_UNIT[unit] ?? 1)), unit };
+  const unit = BYTES_PER_UNIT.findLastIndex((size) => bytes >= size);
+  const size = BYTES_PER_UNIT[unit] ?? 1;
+  const isShort = size === 1 || bytes % (size / 1000) === 0;
+  return { amount: String(Number((bytes / size).toFixed(isShort ? 3 : 1))), unit };
 }
 
 /** Splits a field at commas, semicolons and white space, or at `separator`. */

@@ -98,7 +98,8 @@ async function storeCopy(file: ServerFile): Promise<void> {
   const { id, size, version_id: versionId } = file;
   if (!(id in readOfflineFiles())) return;
   if ((await readCopy(id))?.versionId !== versionId) {
-    const { quota = Infinity, usage = 0 } = (await navigator.storage?.estimate()) ?? {};
+    // Safari before version 17 has `storage` without `estimate`.
+    const { quota = Infinity, usage = 0 } = (await navigator.storage?.estimate?.()) ?? {};
     if (size > quota - usage) throw new DOMException('', 'QuotaExceededError');
     const copy = await fetchCopy(file);
     if (id in readOfflineFiles()) await set(id, copy, store);
@@ -155,7 +156,7 @@ function storeShell(): Promise<boolean> {
 
 /** Marks files and stores them, and says how that went. */
 export async function keep(files: FileItem[]): Promise<void> {
-  navigator.storage?.persist().catch(ignore);
+  navigator.storage?.persist?.().catch(ignore);
   const policy = await queryClient.fetchQuery({ ...policyQuery, staleTime: 0 });
   const fail = (message: string) => void toast(message, { isError: true });
   if (!policy.is_allowed) return fail(offlineText.turnedOff);

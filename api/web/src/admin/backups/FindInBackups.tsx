@@ -11,6 +11,7 @@ import { Time } from '../../components/Time';
 import { formatBytes } from '../../format';
 import { actionsColumn, type Dialogs, runAction, Section } from '../../forms/Forms';
 import { backupRestoreText as text, backupsText, formsText } from '../../messages';
+import { TenantName } from '../TenantName';
 import { openReport, RESTORES_KEY } from './Restores';
 
 type Match = Schemas['BackupMatch'];
@@ -54,7 +55,8 @@ function columns(dialogs: Dialogs): Column<Match>[] {
     <>
       <p className="wrap-anywhere">{one.share_name + one.path}</p>
       <p className="small muted">
-        {one.tenant_name} {one.entry.trashed_at && <span className="badge">{text.trashed}</span>}
+        <TenantName name={one.tenant_name} />{' '}
+        {one.entry.trashed_at && <span className="badge">{text.trashed}</span>}
       </p>
     </>
   );
@@ -82,9 +84,16 @@ function columns(dialogs: Dialogs): Column<Match>[] {
   ];
 }
 
-function Matches({ pattern, dialogs }: { pattern: string; dialogs: Dialogs }) {
+/** `serial` counts the searches, because the backups can change between two for one pattern. */
+interface BackupSearch {
+  pattern: string;
+  serial: number;
+}
+
+function Matches({ pattern, serial, dialogs }: BackupSearch & { dialogs: Dialogs }) {
   const query = useInfiniteQuery({
-    queryKey: ['backup-matches', pattern],
+    queryKey: ['backup-matches', pattern, serial],
+    gcTime: 0,
     initialPageParam: undefined as string | undefined,
     queryFn: ({ pageParam, signal }) => fetchMatches(pattern, pageParam, signal),
     getNextPageParam: (page) => page.cursor,
@@ -122,14 +131,14 @@ function Matches({ pattern, dialogs }: { pattern: string; dialogs: Dialogs }) {
 
 export function FindInBackups({ dialogs }: { dialogs: Dialogs }) {
   const [typed, setTyped] = useState('');
-  const [pattern, setPattern] = useState('');
+  const [search, setSearch] = useState<BackupSearch>({ pattern: '', serial: 0 });
   return (
     <Section title={text.find} description={text.findHint}>
       <form
         className="row"
         onSubmit={(event) => {
           event.preventDefault();
-          setPattern(typed.trim());
+          setSearch({ pattern: typed.trim(), serial: search.serial + 1 });
         }}
       >
         <div className="grow">
@@ -145,7 +154,7 @@ export function FindInBackups({ dialogs }: { dialogs: Dialogs }) {
           {text.search}
         </Button>
       </form>
-      {pattern && <Matches {...{ pattern, dialogs }} />}
+      {search.pattern && <Matches {...search} dialogs={dialogs} />}
     </Section>
   );
 }

@@ -8,6 +8,7 @@ import { formatBytes } from '../../format';
 import { EditDialog } from '../../forms/Forms';
 import { PagedTable } from '../../forms/PagedTable';
 import { backupRestoreText as text, backupsText, formsText } from '../../messages';
+import { TenantName } from '../TenantName';
 import { RESTORES_KEY } from './Restores';
 
 type Entry = Schemas['BackupEntry'];
@@ -41,7 +42,7 @@ function Entries({ backup, trail, onChoose }: EntriesProps) {
         aria-pressed={entry.kind === 'file' ? isChosen : undefined}
         onClick={() => onChoose(isChosen ? folder : [...folder, entry])}
       >
-        {entry.name}
+        {entry.kind === 'tenant' ? <TenantName name={entry.name} /> : entry.name}
         {entry.trashed_at && <span className="badge">{text.trashed}</span>}
       </Button>
     );
@@ -112,7 +113,7 @@ export function RestoreDialog({ backup, onStarted, onClose }: RestoreDialogProps
             aria-current={depth === trail.length || undefined}
             onClick={() => setTrail(trail.slice(0, depth))}
           >
-            {name}
+            {depth === 1 ? <TenantName name={name} /> : name}
           </Button>
         ))}
       </nav>

@@ -1,10 +1,10 @@
 import { api, type Schemas } from '../../api/client';
 import { formText, Select, TextField } from '../../components/Field';
-import { formatDuration } from '../../format';
+import { formatDuration, formatNumber } from '../../format';
 import { BytesField, NumberField, optionsOf } from '../../forms/Fields';
 import { EditDialog } from '../../forms/Forms';
 import { formBytes, formNumber } from '../../forms/values';
-import { backupsText as text } from '../../messages';
+import { backupsText as text, effectsText } from '../../messages';
 import { NewKey } from './NewKey';
 import { formTarget, TargetFields } from './TargetFields';
 
@@ -28,6 +28,15 @@ function save(form: FormData, recoveryKey?: string) {
   for (const name of KEEP_NAMES) body[name] = formNumber(form, name);
   const query = form.has('create_directory') ? { create_directory: true } : {};
   return api.PUT('/api/v1/cluster/backups/schedule', { body, params: { query } });
+}
+
+function findEffects(schedule: Schedule, form: FormData) {
+  const lowered = KEEP_NAMES.flatMap((name) => {
+    const old = schedule[name] ?? KEEP_DEFAULTS[name];
+    const next = formNumber(form, name) ?? old;
+    return next < old ? [`${text.keep[name]} (${formatNumber(old)} → ${formatNumber(next)})`] : [];
+  });
+  return [lowered.length > 0 && effectsText.fewerBackups(lowered.join(', '))];
 }
 
 function Limits({ schedule }: { schedule?: Schedule | null }) {
@@ -84,6 +93,7 @@ export function ScheduleDialog({ schedule, recoveryKey, onClose }: ScheduleDialo
       title={schedule ? text.edit : text.setUp}
       submitLabel={text.save}
       refreshes={['backups']}
+      effects={(form) => (schedule ? findEffects(schedule, form) : [])}
       onClose={onClose}
       onSubmit={(form) => save(form, recoveryKey)}
     >

@@ -2,14 +2,17 @@
 
 import { api, fetchAll, type Schemas, unwrap } from '../../api/client';
 import { formatBytes } from '../../format';
+import { listNames } from '../../forms/effects';
 import {
   antivirusText,
   backupsText,
   connectorsText,
   leaversText,
   overviewText as text,
+  waitingText,
 } from '../../messages';
 import { describeProblem, fetchClusterHealth } from '../Cluster';
+import { withCompanyName } from '../companyName';
 import { fetchConnectors, fetchFormerTargets } from '../connectors/model';
 import type { PageName } from '../pages';
 import { fetchScanSummary } from '../scanSummary';
@@ -25,7 +28,6 @@ export interface Finding {
 type Check = (me: Schemas['Me']) => Promise<(Finding | false)[]>;
 
 const FREE_SPACE_MIN = 0.1;
-const NAMES_MAX = 5;
 const DEFAULT_QUOTA_WARNING_PERCENT = 85;
 const LARGEST_USERS = 100;
 
@@ -38,8 +40,8 @@ const setup = finding('setup');
 
 /** Returns one warning about several things, with the first of their names. */
 function counted(message: (count: number) => string, names: (string | null | undefined)[]) {
-  const shown = names.length > NAMES_MAX ? [...names.slice(0, NAMES_MAX), '…'] : names;
-  return names.length > 0 && warning(message(names.length), shown.filter(Boolean).join(', '));
+  const shown = listNames(names.flatMap((name) => (name ? [name] : [])));
+  return names.length > 0 && warning(message(names.length), shown);
 }
 
 /** A limit of zero that nothing uses is a ban, and needs no attention. */
@@ -89,6 +91,12 @@ const problemFinding = (problem: Schemas['HealthProblem']): Finding => ({
 });
 
 export const CHECKS: Partial<Record<PageName, Check>> = {
+  async users() {
+    const { users } = await unwrap(api.GET('/api/v1/admin/waiting-users'));
+    const failed = users.filter((one) => one.status === 'undelivered').map((one) => one.email);
+    return [counted(() => waitingText.undelivered, failed)];
+  },
+
   async 'single-sign-on'() {
     const { issuers } = await unwrap(api.GET('/api/v1/admin/account-links'));
     return [issuers.length === 0 && setup(text.addSignOn)];
@@ -120,7 +128,7 @@ export const CHECKS: Partial<Record<PageName, Check>> = {
   async quotas() {
     const all = await fetchAll(
       (query) => api.GET('/api/v1/quotas', { params: { query } }),
-      (page) => page.quotas,
+      (page) => page.quotas.map(withCompanyName),
     );
     const names = all
       .filter((one) => !one.exempt)
@@ -132,7 +140,7 @@ export const CHECKS: Partial<Record<PageName, Check>> = {
   async budgets() {
     const all = await fetchAll(
       (query) => api.GET('/api/v1/budgets', { params: { query } }),
-      (page) => page.budgets,
+      (page) => page.budgets.map(withCompanyName),
     );
     const names = all
       .filter((one) => isNearLimit(one.used, one.limit, one.warning_threshold_2))

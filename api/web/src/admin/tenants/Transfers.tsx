@@ -21,6 +21,7 @@ import { formNumber, formOptional } from '../../forms/values';
 import { adminText, commonText, formsText, tenantTransferText as text } from '../../messages';
 import { NewKey } from '../backups/NewKey';
 import { formTarget, TargetFields } from '../backups/TargetFields';
+import { TenantName } from '../TenantName';
 
 type Transfer = Schemas['TenantTransfer'];
 type Tenant = Pick<Schemas['Tenant'], 'id' | 'name'>;
@@ -153,7 +154,7 @@ const COLUMNS: Column<Transfer>[] = [
     header: adminText.levels.tenant,
     cell: (row) => (
       <>
-        {row.tenant_name}
+        <TenantName name={row.tenant_name} />
         <p className="small muted transfer-location">
           {text.directions[row.direction](row.location)}
         </p>

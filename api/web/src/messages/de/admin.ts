@@ -69,10 +69,10 @@ export const adminText = {
     password: 'Passwort',
     passwordHint: 'Es wird nur einmal angezeigt. Der Benutzer kann es unter „Konto“ ändern.',
     deleteWarning:
-      'Der Benutzer wird abgemeldet und aus allen Gruppen und Teamordnern entfernt. Dateien, ' +
-      'die er in anderen Teamordnern abgelegt hat, bleiben erhalten. Um den Zugriff nur ' +
-      'vorübergehend zu sperren, deaktivieren Sie ihn. ' +
-      'Seine Schlüssel und Webhooks laufen weiter: Starten Sie zuerst das Offboarding und die Fernlöschung.',
+      'Der Benutzer wird abgemeldet und aus allen Gruppen und Teamordnern entfernt. Seine ' +
+      'Dateien bleiben erhalten. Seine Schlüssel, Webhooks und Konnektoren pausieren, bis ' +
+      'ein Administrator sie übernimmt. Um den Zugriff nur vorübergehend zu sperren, ' +
+      'deaktivieren Sie ihn.',
   },
   groups: {
     title: 'Gruppen',
@@ -89,7 +89,6 @@ export const adminText = {
     removed: (name: string) => `${name} wurde aus der Gruppe entfernt.`,
     noMembers: 'Keine Mitglieder',
     noMembersHint: 'Suchen Sie oben nach einem Benutzer.',
-    deleteWarning: 'Die Mitglieder verlieren jeden Zugriff, den sie über diese Gruppe haben.',
   },
   shares: {
     title: 'Teamordner',

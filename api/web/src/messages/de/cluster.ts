@@ -229,7 +229,9 @@ export const mailServerText = {
   oauth_refresh_token: 'Refresh-Token (für Gmail)',
   oauth_scope: 'Scope (optional)',
   public_url: 'Adresse in Links',
-  publicUrlHint: 'Die Adresse, unter der Empfänger diese App öffnen.',
+  publicUrlHint:
+    'Die Adresse, unter der andere diese App öffnen. E-Mails, externe Links und ' +
+    'Willkommenslinks verwenden sie.',
   localUrl: 'Links mit dieser Adresse lassen sich nur auf dem Server selbst öffnen.',
   recipient: 'Testnachricht senden an',
   test: 'Test senden',

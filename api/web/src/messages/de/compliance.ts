@@ -20,6 +20,8 @@ export const scopeText = {
     tenant: 'Alle Dateien dieser Organisation.',
   },
   path: 'Pfad im Teamordner',
+  deleted: 'Existiert nicht mehr',
+  deletedGroup: 'Gelöschte Gruppe',
   pathExample: '/contracts/2026',
   wrongType: (path: string, type: string) =>
     `${path} ist ${type === 'file' ? 'keine Datei' : type === 'folder' ? 'kein Ordner' : type}.`,
@@ -84,6 +86,7 @@ export const retentionText = {
   minimum: 'Aufbewahrung (Tage)',
   minimumHint: 'Bis dahin kein endgültiges Löschen.',
   days: 'Tage bis zur Aktion',
+  noTerm: 'Geben Sie die Tage der Aufbewahrung, die Tage bis zur Aktion oder beides ein.',
   daysHint: 'Leer lassen, wenn nichts geschehen soll.',
   action: 'Aktion',
   actions: {

@@ -22,3 +22,10 @@ export const overrideText = {
   openLink: 'Als Administrator öffnen',
   addressHidden: 'Adresse verborgen: Das Öffnen wird protokolliert',
 };
+
+export const shareOwnerText = {
+  owner: 'Eigentümer',
+  you: 'Sie',
+  groupHint: 'Alle Mitglieder der Gruppe verwalten ihn, und er zählt zum Kontingent der Gruppe.',
+  ownHint: 'Das Kontingent einer Gruppe gilt nur, wenn die Gruppe Eigentümer ist.',
+};

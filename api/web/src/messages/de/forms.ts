@@ -1,6 +1,9 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const formsText = {
   saved: 'Gespeichert.',
+  beforeSaving: 'Bevor Sie speichern',
+  saveAnyway: 'Trotzdem speichern',
+  notSaved: 'Es wurde nichts gespeichert.',
   add: 'Hinzufügen',
   edit: 'Bearbeiten',
   remove: 'Entfernen',
@@ -30,6 +33,8 @@ export const formsText = {
   unavailable: 'Nicht verfügbar',
   group: 'Gruppe',
   unitOf: (label: string) => `Einheit für ${label}`,
+  quoted: (label: string) => `„${label}“`,
+  labelled: (label: string) => `${label}:`,
   fieldError: (label: string, message: string) => `${label}: ${message}`,
   usedOf: (used: string, limit: string) => `${used} von ${limit}`,
   range: (first: string, last: string, total: string) => `${first}–${last} von ${total}`,

@@ -5,7 +5,7 @@ export const offboardingText = {
   title: (name: string) => `Offboarding von ${name}`,
   hint:
     'Der Benutzer wird überall abgemeldet und verliert alle Zugangsdaten. Der Nachfolger ' +
-    'übernimmt seine Teamordner, Dateien, privaten Ordner und Links. Das lässt sich nicht ' +
+    'übernimmt seine Teamordner, Dateien und privaten Ordner. Das lässt sich nicht ' +
     'rückgängig machen. ' +
     'Synchronisierte Dateien bleiben ohne Fernlöschung auf seinen Geräten.',
   successor: 'Nachfolger',

@@ -84,3 +84,18 @@ export const userImportText = {
     deferred: 'Willkommens-E-Mail nicht gesendet',
   },
 };
+
+export const waitingText = {
+  noLink: 'Kann sich noch nicht anmelden',
+  invited: 'Eingeladen',
+  undelivered: 'Willkommens-E-Mail fehlgeschlagen',
+  undeliveredTo: (names: string) =>
+    `Die Willkommens-E-Mail wurde nicht zugestellt an: ${names}. Korrigieren Sie die ` +
+    'Adresse und senden Sie sie erneut, oder geben Sie einen Link weiter.',
+  withoutLink: (count: string, names: string) =>
+    `Benutzer ohne Passwort und ohne Willkommenslink (${count}): ${names}`,
+  mailAll: 'Willkommenslinks senden',
+  later:
+    'Neue Benutzer können sich erst anmelden oder „Passwort vergessen?“ nutzen, wenn Sie ' +
+    'ihnen einen Willkommenslink senden.',
+};

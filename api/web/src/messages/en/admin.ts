@@ -65,10 +65,9 @@ export const adminText = {
     password: 'Password',
     passwordHint: 'It is shown only once. The user can change it under Account.',
     deleteWarning:
-      'The user is signed out and removed from all groups and team folders. Files ' +
-      'that they added to ' +
-      'other team folders are kept. To block access temporarily, suspend the user instead. ' +
-      'Their keys and webhooks keep working: off-board the user and wipe their devices first.',
+      'The user is signed out and removed from all groups and team folders. Their files ' +
+      'are kept. Their keys, webhooks and connectors are paused until an administrator ' +
+      'adopts them. To block access temporarily, suspend the user instead.',
   },
   groups: {
     title: 'Groups',
@@ -85,7 +84,6 @@ export const adminText = {
     removed: (name: string) => `Removed ${name} from the group.`,
     noMembers: 'No members',
     noMembersHint: 'Search for a user above.',
-    deleteWarning: 'Its members lose all access that they have through this group.',
   },
   shares: {
     title: 'Team folders',

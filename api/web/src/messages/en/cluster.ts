@@ -214,7 +214,9 @@ export const mailServerText = {
   oauth_refresh_token: 'Refresh token (for Gmail)',
   oauth_scope: 'Scope (optional)',
   public_url: 'Address in links',
-  publicUrlHint: 'The address at which recipients open this app.',
+  publicUrlHint:
+    'The address at which others open this app. Mail, external links and welcome links ' +
+    'use it.',
   localUrl: 'Links with this address open only on the server itself.',
   recipient: 'Send a test message to',
   test: 'Send a test',

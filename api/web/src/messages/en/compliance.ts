@@ -19,6 +19,8 @@ export const scopeText = {
     tenant: 'Every file of this organization.',
   },
   path: 'Path in the team folder',
+  deleted: 'No longer exists',
+  deletedGroup: 'Deleted group',
   pathExample: '/contracts/2026',
   wrongType: (path: string, type: string) => `${path} is not a ${type}.`,
   remove: (name: string) => `Remove ${name}`,
@@ -75,6 +77,7 @@ export const retentionText = {
   minimum: 'Days to keep',
   minimumHint: 'No permanent deletion until then.',
   days: 'Days until the action',
+  noTerm: 'Enter the days to keep, the days until the action, or both.',
   daysHint: 'Leave empty for no action.',
   action: 'Action',
   actions: {

@@ -20,3 +20,10 @@ export const overrideText = {
   openLink: 'Open as administrator',
   addressHidden: 'Address hidden: opening it is recorded in the audit log',
 };
+
+export const shareOwnerText = {
+  owner: 'Owner',
+  you: 'You',
+  groupHint: 'All members of the group manage it, and it counts against the group’s quota.',
+  ownHint: 'A group’s quota applies only if the group is the owner.',
+};

@@ -1,5 +1,8 @@
 export const formsText = {
   saved: 'Saved.',
+  beforeSaving: 'Before you save',
+  saveAnyway: 'Save anyway',
+  notSaved: 'Nothing was saved.',
   add: 'Add',
   edit: 'Edit',
   remove: 'Remove',
@@ -28,6 +31,8 @@ export const formsText = {
   unavailable: 'Not available',
   group: 'Group',
   unitOf: (label: string) => `Unit of ${label}`,
+  quoted: (label: string) => `“${label}”`,
+  labelled: (label: string) => `${label}:`,
   fieldError: (label: string, message: string) => `${label}: ${message}`,
   usedOf: (used: string, limit: string) => `${used} of ${limit}`,
   range: (first: string, last: string, total: string) => `${first}–${last} of ${total}`,

@@ -4,7 +4,7 @@ export const offboardingText = {
   title: (name: string) => `Off-board ${name}`,
   hint:
     'The user is signed out everywhere and loses all credentials. The successor takes over their ' +
-    'team folders, files, private folders and links. This cannot be undone. ' +
+    'team folders, files and private folders. This cannot be undone. ' +
     'Synced files stay on their devices unless you wipe those.',
   successor: 'Successor',
   revokeLinks: 'Revoke their external links',

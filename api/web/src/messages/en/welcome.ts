@@ -70,3 +70,17 @@ export const userImportText = {
     deferred: 'Welcome mail not sent',
   },
 };
+
+export const waitingText = {
+  noLink: 'Cannot sign in yet',
+  invited: 'Invited',
+  undelivered: 'Welcome mail failed',
+  undeliveredTo: (names: string) =>
+    `The welcome mail was not delivered to: ${names}. Correct the address and send it ` +
+    'again, or pass a link on.',
+  withoutLink: (count: string, names: string) =>
+    `Users who have no password and no welcome link (${count}): ${names}`,
+  mailAll: 'Mail welcome links',
+  later:
+    'New users cannot sign in, or use “Forgot password?”, until you send them a welcome ' + 'link.',
+};

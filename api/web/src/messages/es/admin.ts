@@ -68,11 +68,10 @@ export const adminText = {
     password: 'Contraseña',
     passwordHint: 'Solo se muestra una vez. El usuario puede cambiarla en Cuenta.',
     deleteWarning:
-      'Se cerrará la sesión del usuario y se le quitará de todos los grupos y ' +
-      'carpetas de equipo. Los ' +
-      'archivos que añadió a otras carpetas de equipo se conservan. Para bloquear su acceso ' +
-      'temporalmente, suspéndelo. ' +
-      'Sus claves y webhooks seguirán funcionando: antes, dale de baja y borra sus dispositivos.',
+      'Se cerrará la sesión del usuario y se le quitará de todos los grupos y carpetas de ' +
+      'equipo. Sus archivos se conservan. Sus claves, webhooks y conectores quedan en ' +
+      'pausa hasta que un administrador los adopte. Para bloquear su acceso ' +
+      'temporalmente, suspéndelo.',
   },
   groups: {
     title: 'Grupos',
@@ -89,7 +88,6 @@ export const adminText = {
     removed: (name: string) => `Se quitó a ${name} del grupo.`,
     noMembers: 'No hay miembros',
     noMembersHint: 'Busca un usuario arriba.',
-    deleteWarning: 'Sus miembros perderán todo el acceso que tienen mediante este grupo.',
   },
   shares: {
     title: 'Carpetas de equipo',

@@ -225,7 +225,9 @@ export const mailServerText = {
   oauth_refresh_token: 'Token de actualización (Gmail)',
   oauth_scope: 'Ámbito (opcional)',
   public_url: 'Dirección en los enlaces',
-  publicUrlHint: 'La dirección en la que los destinatarios abren esta aplicación.',
+  publicUrlHint:
+    'La dirección en la que otros abren esta aplicación. La usan el correo, los enlaces ' +
+    'externos y los de bienvenida.',
   localUrl: 'Los enlaces con esta dirección solo se abren en el propio servidor.',
   recipient: 'Enviar un mensaje de prueba a',
   test: 'Enviar una prueba',

@@ -20,6 +20,8 @@ export const scopeText = {
     tenant: 'Todos los archivos de esta organización.',
   },
   path: 'Ruta en la carpeta de equipo',
+  deleted: 'Ya no existe',
+  deletedGroup: 'Grupo eliminado',
   pathExample: '/contracts/2026',
   wrongType: (path: string, type: string) =>
     `${path} no es ${{ file: 'un archivo', folder: 'una carpeta' }[type] ?? type}.`,
@@ -83,6 +85,7 @@ export const retentionText = {
   minimum: 'Días de conservación',
   minimumHint: 'Hasta entonces no hay eliminación definitiva.',
   days: 'Días hasta la acción',
+  noTerm: 'Indica los días de conservación, los días hasta la acción o ambos.',
   daysHint: 'Déjalo vacío para no hacer nada.',
   action: 'Acción',
   actions: {

@@ -22,3 +22,10 @@ export const overrideText = {
   openLink: 'Abrir como administrador',
   addressHidden: 'Dirección oculta: abrirla queda en el registro de auditoría',
 };
+
+export const shareOwnerText = {
+  owner: 'Propietario',
+  you: 'Tú',
+  groupHint: 'Todos los miembros del grupo la gestionan, y cuenta para la cuota del grupo.',
+  ownHint: 'La cuota de un grupo solo se aplica si el grupo es el propietario.',
+};

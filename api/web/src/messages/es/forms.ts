@@ -1,6 +1,9 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const formsText = {
   saved: 'Guardado.',
+  beforeSaving: 'Antes de guardar',
+  saveAnyway: 'Guardar de todos modos',
+  notSaved: 'No se ha guardado nada.',
   add: 'Añadir',
   edit: 'Editar',
   remove: 'Quitar',
@@ -29,6 +32,8 @@ export const formsText = {
   unavailable: 'No disponible',
   group: 'Grupo',
   unitOf: (label: string) => `Unidad de ${label}`,
+  quoted: (label: string) => `«${label}»`,
+  labelled: (label: string) => `${label}:`,
   fieldError: (label: string, message: string) => `${label}: ${message}`,
   usedOf: (used: string, limit: string) => `${used} de ${limit}`,
   range: (first: string, last: string, total: string) => `${first}–${last} de ${total}`,

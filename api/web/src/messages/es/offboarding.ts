@@ -5,7 +5,7 @@ export const offboardingText = {
   title: (name: string) => `Dar de baja a ${name}`,
   hint:
     'El usuario perderá todas sus sesiones y credenciales. El sucesor recibirá sus ' +
-    'carpetas de equipo, archivos, carpetas privadas y enlaces. No se puede deshacer. ' +
+    'carpetas de equipo, archivos y carpetas privadas. No se puede deshacer. ' +
     'Los archivos sincronizados seguirán en sus dispositivos si no los borras.',
   successor: 'Sucesor',
   revokeLinks: 'Revocar sus enlaces externos',

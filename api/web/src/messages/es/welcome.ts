@@ -82,3 +82,18 @@ export const userImportText = {
     deferred: 'Correo de bienvenida no enviado',
   },
 };
+
+export const waitingText = {
+  noLink: 'Aún no puede iniciar sesión',
+  invited: 'Invitación enviada',
+  undelivered: 'Falló el correo de bienvenida',
+  undeliveredTo: (names: string) =>
+    `El correo de bienvenida no se entregó a: ${names}. Corrige la dirección y vuelve a ` +
+    'enviarlo, o pasa un enlace.',
+  withoutLink: (count: string, names: string) =>
+    `Usuarios sin contraseña ni enlace de bienvenida (${count}): ${names}`,
+  mailAll: 'Enviar enlaces de bienvenida',
+  later:
+    'Los usuarios nuevos no podrán iniciar sesión ni recuperar la contraseña hasta que les ' +
+    'envíes un enlace de bienvenida.',
+};

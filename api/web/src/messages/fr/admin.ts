@@ -70,11 +70,10 @@ export const adminText = {
     password: 'Mot de passe',
     passwordHint: 'Il n’est affiché qu’une fois. L’utilisateur peut le modifier dans Compte.',
     deleteWarning:
-      'L’utilisateur sera déconnecté et retiré de tous les groupes et dossiers ' +
-      'd’équipe. Les fichiers ' +
-      'qu’il a ajoutés à d’autres dossiers d’équipe sont conservés. Pour bloquer ' +
-      'temporairement son accès, suspendez-le plutôt. ' +
-      'Ses clés et webhooks restent actifs. Gérez d’abord son départ et effacez ses appareils.',
+      'L’utilisateur sera déconnecté et retiré de tous les groupes et dossiers d’équipe. ' +
+      'Ses fichiers sont conservés. Ses clés, webhooks et connecteurs sont en pause ' +
+      'jusqu’à ce qu’un administrateur les reprenne. Pour bloquer temporairement son ' +
+      'accès, suspendez-le plutôt.',
   },
   groups: {
     title: 'Groupes',
@@ -91,7 +90,6 @@ export const adminText = {
     removed: (name: string) => `${name} ne fait plus partie du groupe.`,
     noMembers: 'Aucun membre',
     noMembersHint: 'Recherchez un utilisateur ci-dessus.',
-    deleteWarning: 'Ses membres perdront tous les accès obtenus par ce groupe.',
   },
   shares: {
     title: 'Dossiers d’équipe',

@@ -227,7 +227,9 @@ export const mailServerText = {
   oauth_refresh_token: 'Jeton d’actualisation (Gmail)',
   oauth_scope: 'Portée (facultatif)',
   public_url: 'Adresse dans les liens',
-  publicUrlHint: 'L’adresse à laquelle les destinataires ouvrent cette application.',
+  publicUrlHint:
+    'L’adresse à laquelle les autres ouvrent cette application. Les e-mails, liens ' +
+    'externes et liens de bienvenue l’utilisent.',
   localUrl: 'Les liens avec cette adresse ne s’ouvrent que sur le serveur lui-même.',
   recipient: 'Envoyer un message de test à',
   test: 'Envoyer un test',

@@ -20,6 +20,8 @@ export const scopeText = {
     tenant: 'Tous les fichiers de cette organisation.',
   },
   path: 'Chemin dans le dossier d’équipe',
+  deleted: 'N’existe plus',
+  deletedGroup: 'Groupe supprimé',
   pathExample: '/contracts/2026',
   wrongType: (path: string, type: string) =>
     `${path} n’est pas un ${{ file: 'fichier', folder: 'dossier' }[type] ?? type}.`,
@@ -86,6 +88,7 @@ export const retentionText = {
   minimum: 'Jours de rétention',
   minimumHint: 'Aucune suppression définitive d’ici là.',
   days: 'Jours avant l’action',
+  noTerm: 'Indiquez les jours de conservation, les jours avant l’action, ou les deux.',
   daysHint: 'Laissez vide pour ne rien faire.',
   action: 'Action',
   actions: {

@@ -22,3 +22,10 @@ export const overrideText = {
   openLink: 'Ouvrir en tant qu’administrateur',
   addressHidden: 'Adresse masquée\u00a0: son ouverture est inscrite au journal d’audit',
 };
+
+export const shareOwnerText = {
+  owner: 'Propriétaire',
+  you: 'Vous',
+  groupHint: 'Tous les membres du groupe le gèrent, et il compte dans le quota du groupe.',
+  ownHint: 'Le quota d’un groupe ne s’applique que si le groupe est propriétaire.',
+};

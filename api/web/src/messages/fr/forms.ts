@@ -1,6 +1,9 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const formsText = {
   saved: 'Enregistré.',
+  beforeSaving: 'Avant d’enregistrer',
+  saveAnyway: 'Enregistrer quand même',
+  notSaved: 'Rien n’a été enregistré.',
   add: 'Ajouter',
   edit: 'Modifier',
   remove: 'Retirer',
@@ -29,6 +32,8 @@ export const formsText = {
   unavailable: 'Indisponible',
   group: 'Groupe',
   unitOf: (label: string) => `Unité\u00a0: ${label}`,
+  quoted: (label: string) => `« ${label} »`,
+  labelled: (label: string) => `${label} :`,
   fieldError: (label: string, message: string) => `${label}\u00a0: ${message}`,
   usedOf: (used: string, limit: string) => `${used} sur ${limit}`,
   range: (first: string, last: string, total: string) => `${first}–${last} sur ${total}`,

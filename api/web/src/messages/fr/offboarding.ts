@@ -5,7 +5,7 @@ export const offboardingText = {
   title: (name: string) => `Gérer le départ de ${name}`,
   hint:
     'L’utilisateur sera déconnecté partout et perdra tous ses identifiants. Le successeur ' +
-    'reprend ses dossiers d’équipe, fichiers, dossiers privés et liens. Cette action est ' +
+    'reprend ses dossiers d’équipe, fichiers et dossiers privés. Cette action est ' +
     'irréversible. ' +
     'Les fichiers synchronisés restent sur ses appareils, sauf si vous les effacez.',
   successor: 'Successeur',

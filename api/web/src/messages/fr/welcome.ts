@@ -84,3 +84,18 @@ export const userImportText = {
     deferred: 'E-mail de bienvenue non envoyé',
   },
 };
+
+export const waitingText = {
+  noLink: 'Ne peut pas encore se connecter',
+  invited: 'Invitation envoyée',
+  undelivered: 'Échec de l’e-mail de bienvenue',
+  undeliveredTo: (names: string) =>
+    `L’e-mail de bienvenue n’a pas été remis à : ${names}. Corrigez l’adresse et ` +
+    'renvoyez-le, ou transmettez un lien.',
+  withoutLink: (count: string, names: string) =>
+    `Utilisateurs sans mot de passe ni lien de bienvenue (${count}) : ${names}`,
+  mailAll: 'Envoyer les liens de bienvenue',
+  later:
+    'Les nouveaux utilisateurs ne pourront ni se connecter ni utiliser « Mot de passe ' +
+    'oublié ? » avant de recevoir un lien de bienvenue.',
+};

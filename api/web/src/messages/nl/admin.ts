@@ -67,10 +67,10 @@ export const adminText = {
     password: 'Wachtwoord',
     passwordHint: 'Je ziet het maar één keer. De gebruiker kan het wijzigen onder Account.',
     deleteWarning:
-      'De gebruiker wordt uitgelogd en uit alle groepen en teammappen verwijderd. Bestanden die ' +
-      'aan andere teammappen zijn toegevoegd, blijven bewaard. Wil je de toegang tijdelijk ' +
-      'stoppen, blokkeer de gebruiker dan. ' +
-      'Sleutels en webhooks blijven werken: offboard de gebruiker en wis de apparaten eerst.',
+      'De gebruiker wordt uitgelogd en uit alle groepen en teammappen verwijderd. De ' +
+      'bestanden blijven bewaard. Sleutels, webhooks en connectors worden gepauzeerd tot ' +
+      'een beheerder ze overneemt. Wil je de toegang tijdelijk stoppen, blokkeer de ' +
+      'gebruiker dan.',
   },
   groups: {
     title: 'Groepen',
@@ -87,7 +87,6 @@ export const adminText = {
     removed: (name: string) => `${name} is uit de groep verwijderd.`,
     noMembers: 'Geen leden',
     noMembersHint: 'Zoek hierboven een gebruiker.',
-    deleteWarning: 'De leden verliezen alle toegang die ze via deze groep hebben.',
   },
   shares: {
     title: 'Teammappen',

@@ -222,7 +222,9 @@ export const mailServerText = {
   oauth_refresh_token: 'Vernieuwingstoken (Gmail)',
   oauth_scope: 'Scope (optioneel)',
   public_url: 'Adres in links',
-  publicUrlHint: 'Het adres waarop ontvangers deze app openen.',
+  publicUrlHint:
+    'Het adres waarop anderen deze app openen. Mail, externe links en welkomstlinks ' +
+    'gebruiken het.',
   localUrl: 'Links met dit adres werken alleen op de server zelf.',
   recipient: 'Testbericht sturen naar',
   test: 'Test versturen',

@@ -20,6 +20,8 @@ export const scopeText = {
     tenant: 'Alle bestanden van deze organisatie.',
   },
   path: 'Pad in de teammap',
+  deleted: 'Bestaat niet meer',
+  deletedGroup: 'Verwijderde groep',
   pathExample: '/contracts/2026',
   wrongType: (path: string, type: string) =>
     `${path} is geen ${type === 'file' ? 'bestand' : type === 'folder' ? 'map' : type}.`,
@@ -84,6 +86,7 @@ export const retentionText = {
   minimum: 'Bewaren (dagen)',
   minimumHint: 'Tot dan wordt niets definitief verwijderd.',
   days: 'Dagen tot de actie',
+  noTerm: 'Vul de bewaardagen, de dagen tot de actie of beide in.',
   daysHint: 'Laat leeg als er niets hoeft te gebeuren.',
   action: 'Actie',
   actions: {

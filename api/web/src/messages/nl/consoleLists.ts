@@ -21,3 +21,11 @@ export const overrideText = {
   openLink: 'Openen als beheerder',
   addressHidden: 'Adres verborgen: het openen komt in het auditlogboek',
 };
+
+export const shareOwnerText = {
+  owner: 'Eigenaar',
+  you: 'Jij',
+  groupHint:
+    'Alle leden van de groep beheren de map, en die telt mee voor het quotum van de groep.',
+  ownHint: 'Het quotum van een groep geldt alleen als de groep eigenaar is.',
+};

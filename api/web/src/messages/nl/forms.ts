@@ -1,6 +1,9 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const formsText = {
   saved: 'Opgeslagen.',
+  beforeSaving: 'Voordat je opslaat',
+  saveAnyway: 'Toch opslaan',
+  notSaved: 'Er is niets opgeslagen.',
   add: 'Toevoegen',
   edit: 'Bewerken',
   remove: 'Verwijderen',
@@ -29,6 +32,8 @@ export const formsText = {
   unavailable: 'Niet beschikbaar',
   group: 'Groep',
   unitOf: (label: string) => `Eenheid van ${label}`,
+  quoted: (label: string) => `‘${label}’`,
+  labelled: (label: string) => `${label}:`,
   fieldError: (label: string, message: string) => `${label}: ${message}`,
   usedOf: (used: string, limit: string) => `${used} van ${limit}`,
   range: (first: string, last: string, total: string) => `${first}–${last} van ${total}`,

@@ -5,7 +5,7 @@ export const offboardingText = {
   title: (name: string) => `${name} offboarden`,
   hint:
     'De gebruiker wordt overal uitgelogd en verliest alle inloggegevens. De opvolger neemt ' +
-    'de teammappen, bestanden, privémappen en links over. Dit kun je niet ongedaan maken. ' +
+    'de teammappen, bestanden en privémappen over. Dit kun je niet ongedaan maken. ' +
     'Gesynchroniseerde bestanden blijven op de apparaten, tenzij je die wist.',
   successor: 'Opvolger',
   revokeLinks: 'Externe links van de gebruiker intrekken',

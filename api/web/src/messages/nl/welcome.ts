@@ -82,3 +82,18 @@ export const userImportText = {
     deferred: 'Welkomstmail niet verstuurd',
   },
 };
+
+export const waitingText = {
+  noLink: 'Kan nog niet inloggen',
+  invited: 'Uitgenodigd',
+  undelivered: 'Welkomstmail mislukt',
+  undeliveredTo: (names: string) =>
+    `De welkomstmail is niet bezorgd bij: ${names}. Verbeter het adres en verstuur de mail ` +
+    'opnieuw, of geef een link door.',
+  withoutLink: (count: string, names: string) =>
+    `Gebruikers zonder wachtwoord en zonder welkomstlink (${count}): ${names}`,
+  mailAll: 'Welkomstlinks mailen',
+  later:
+    'Nieuwe gebruikers kunnen pas inloggen of ‘Wachtwoord vergeten?’ gebruiken als je ze ' +
+    'een welkomstlink stuurt.',
+};

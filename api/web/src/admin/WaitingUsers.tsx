@@ -1,0 +1,91 @@
+// Shows which users cannot sign in yet, and whose welcome mail has failed.
+
+import { useQuery } from '@tanstack/react-query';
+import { MailPlus } from 'lucide-react';
+
+import { api, unwrap } from '../api/client';
+import { Button } from '../components/Button';
+import { toast } from '../components/Toast';
+import { formatNumber } from '../format';
+import { listNames } from '../forms/effects';
+import { type Dialogs, EditDialog } from '../forms/Forms';
+import { adminText, waitingText as text } from '../messages';
+import { createWelcome } from './Welcome';
+
+/** While mail is queued, its result can arrive at any time. */
+const POLL_MS = 3000;
+
+async function fetchWaiting() {
+  // In this order, an empty queue means that the list has every result.
+  const mail = await unwrap(api.GET('/api/v1/admin/mail'));
+  const [{ users }, { issuers }] = await Promise.all([
+    unwrap(api.GET('/api/v1/admin/waiting-users')),
+    unwrap(api.GET('/api/v1/admin/account-links')),
+  ]);
+  // With single sign-on, a user without a link is not waiting for one.
+  const waiting = users.filter((user) => issuers.length === 0 || user.status !== 'no_link');
+  return { mail, waiting, byId: new Map(waiting.map((user) => [user.user_id, user.status])) };
+}
+
+const WAITING = { queryKey: ['users', 'waiting'], queryFn: fetchWaiting };
+
+/** Shows what `WaitingNotices` on the same page has fetched. */
+export function WaitingBadge({ id }: { id: string }) {
+  const status = useQuery({ ...WAITING, enabled: false }).data?.byId.get(id);
+  if (status === 'undelivered')
+    return <span className="badge badge-danger">{text.undelivered}</span>;
+  if (status === 'no_link') return <span className="badge badge-warning">{text.noLink}</span>;
+  return status ? <span className="badge">{text.invited}</span> : null;
+}
+
+/** Without `dialogs`, it reports only failed mail. */
+export function WaitingNotices({ dialogs }: { dialogs?: Dialogs }) {
+  const { data } = useQuery({
+    ...WAITING,
+    staleTime: 0,
+    refetchInterval: ({ state }) => !!state.data?.mail.queued && POLL_MS,
+  });
+  const withStatus = (status: string) => data?.waiting.filter((it) => it.status === status) ?? [];
+  const undelivered = withStatus('undelivered').map((user) => user.email);
+  const withoutLink = withStatus('no_link');
+  const summary = text.withoutLink(
+    formatNumber(withoutLink.length),
+    listNames(withoutLink.map((user) => user.email)),
+  );
+  const mailAll = async () => {
+    // An earlier attempt may have mailed some of them.
+    const users = (await fetchWaiting()).waiting.filter((user) => user.status === 'no_link');
+    const shown = users.filter((user) => data?.byId.has(user.user_id));
+    for (const user of shown) await createWelcome(user.user_id, 'mail');
+    toast(adminText.users.welcomed(shown.length));
+  };
+  const ask = () =>
+    dialogs?.open((onClose) => (
+      <EditDialog
+        title={text.mailAll}
+        submitLabel={text.mailAll}
+        refreshes={['users']}
+        onSubmit={mailAll}
+        onClose={onClose}
+      >
+        <p className="wrap-anywhere">{summary}</p>
+      </EditDialog>
+    ));
+  return (
+    <>
+      {undelivered.length > 0 && (
+        <p className="notice notice-danger wrap-anywhere" role="alert">
+          {text.undeliveredTo(listNames(undelivered))}
+        </p>
+      )}
+      {dialogs && data?.mail.configured && withoutLink.length > 0 && (
+        <div className="notice notice-warning row wrap">
+          <p className="grow wrap-anywhere">{summary}</p>
+          <Button icon={MailPlus} onClick={ask}>
+            {text.mailAll}
+          </Button>
+        </div>
+      )}
+    </>
+  );
+}
