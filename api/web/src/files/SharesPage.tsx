@@ -27,6 +27,7 @@ import { EmptyState, Loaded } from '../components/States';
 import { type Column, Table } from '../components/Table';
 import { toast, toastError } from '../components/Toast';
 import { formatBytes } from '../format';
+import { OwnerField } from '../forms/OwnerField';
 import { type Choice, MultiPicker } from '../forms/Picker';
 import { commonText, filesText, sharesText, sharingText, shellText, trashText } from '../messages';
 import { useFollowAction } from '../notices/follows';
@@ -74,7 +75,7 @@ function NewShareDialog({ onClose }: { onClose: () => void }) {
       name: formText(form, 'name').trim(),
       description: formText(form, 'description').trim() || null,
       share_type: form.has('central') ? 'central' : 'project',
-      owner_id: me.id,
+      owner_id: formText(form, 'owner_id') || me.id,
     };
     const { id } = await unwrap(api.POST('/api/v1/shares', { body }));
     const recipients = members.map((member) => ({ principal_id: member.id }));
@@ -108,6 +109,7 @@ function NewShareDialog({ onClose }: { onClose: () => void }) {
         options={ROLES.map((value) => ({ value, label: sharesText.roles[value] }))}
         defaultValue="contributor"
       />
+      <OwnerField />
       <TextField label={sharesText.description} name="description" />
       {me.is_admin && (
         <Checkbox label={sharesText.central} hint={sharesText.centralHint} name="central" />
