@@ -31,7 +31,7 @@ export function AskToShare({ target, mine, managers = [] }: Props) {
     dialogs.open((onClose) => <RequestDialog resource={target} hasAccess onClose={onClose} />);
   return (
     <div className="notice choices">
-      <p>{sharingText.cannotManage}</p>
+      <p>{managers.length > 0 ? sharingText.cannotManage : sharingText.askOwner}</p>
       <div className="row wrap ask-to-share">
         {managers.map((one) => (
           <a

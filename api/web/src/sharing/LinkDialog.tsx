@@ -111,8 +111,12 @@ function Protection({ policy, link }: FieldsProps) {
 }
 
 function Limits({ type, link }: FieldsProps) {
-  const cap = (name: 'max_views' | 'max_downloads' | 'max_files', label: string) => (
-    <NumberField {...{ name, label }} defaultValue={link?.[name]} placeholder={formsText.noLimit} />
+  const cap = (name: 'max_views' | 'max_downloads' | 'max_files', label: string, hint?: string) => (
+    <NumberField
+      {...{ name, label, hint }}
+      defaultValue={link?.[name]}
+      placeholder={formsText.noLimit}
+    />
   );
   // The limit also counts previews, so it stays when a link becomes view-only.
   const hasDownloadCap = type === 'DOWNLOAD' || link?.max_downloads != null;
@@ -122,8 +126,8 @@ function Limits({ type, link }: FieldsProps) {
   return (
     <Group title={text.limits} isUsed={isUsed}>
       <div className="columns">
-        {type !== 'UPLOAD' && cap('max_views', text.maxViews)}
-        {hasDownloadCap && cap('max_downloads', text.maxDownloads)}
+        {type !== 'UPLOAD' && cap('max_views', text.maxViews, text.maxViewsHint)}
+        {hasDownloadCap && cap('max_downloads', text.maxDownloads, text.maxDownloadsHint)}
         {type === 'UPLOAD' && cap('max_files', text.maxFiles)}
       </div>
       {type === 'UPLOAD' && (

@@ -122,6 +122,10 @@ function Actions(props: { link: Link; policy: Policy; dialogs: Dialogs }) {
   );
 }
 
+function Expiry({ link }: { link: Link }) {
+  return link.expires_at ? <Time value={link.expires_at} /> : formsText.never;
+}
+
 function Summary({ link, linksToItem }: { link: Link; linksToItem: boolean }) {
   const { resource_type: type, resource_id: id } = link;
   const isAdmin = useMe().is_admin;
@@ -142,6 +146,10 @@ function Summary({ link, linksToItem }: { link: Link; linksToItem: boolean }) {
         </strong>
       )}
       <span className="small muted">{traits.filter(Boolean).join(' · ')}</span>
+      <span className="small muted phone-only">{describeUse(link)}</span>
+      <span className="small muted phone-only">
+        {text.expires} · <Expiry link={link} />
+      </span>
       {isFinishing(link) && <span className="small">{text.finishingHint}</span>}
       {link.status === 'disabled' && !link.disabled && (
         <span className="small danger">{link.status_reason}</span>
@@ -203,7 +211,7 @@ export function LinkTable({ filter, policy, dialogs, empty }: LinkTableProps) {
         {
           header: text.expires,
           hideOnPhone: true,
-          cell: (link) => (link.expires_at ? <Time value={link.expires_at} /> : formsText.never),
+          cell: (link) => <Expiry link={link} />,
         },
         ...(showsCreator ? [creator] : []),
         { ...actionsColumn, cell: (link) => <Actions {...{ link, policy, dialogs }} /> },

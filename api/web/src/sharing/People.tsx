@@ -38,6 +38,7 @@ import { AskToShare } from './AskToShare';
 import { CarriedRestrictions } from './CarriedRestrictions';
 import { type Grant, grantsOf, hasEnded, nameOf, SHARING_PATH, sharingQuery } from './grants';
 import { InnerGrants, offerToRemoveInner } from './InnerGrants';
+import { Owner } from './Owner';
 import { RemainingLinks, RestrictAtOnce, RestrictionEffect, restrictToRole } from './Restriction';
 import {
   describeGrant,
@@ -345,7 +346,13 @@ export function People({ target, mine, children }: PeopleProps) {
   const share = useQuery({ ...shareQuery(target.id), enabled: managesShare }).data;
   const dialogs = useDialogs();
   const onRemoved = (id: string) => offerToRemoveInner(dialogs, target, id);
-  if (isGuest) return <AskToShare {...{ target, mine }} />;
+  if (isGuest)
+    return (
+      <div className="stack">
+        <AskToShare {...{ target, mine }} />
+        {mine.can_read && <Owner target={target} />}
+      </div>
+    );
   return (
     <Loaded query={query}>
       {(sharing) => (
@@ -369,6 +376,9 @@ export function People({ target, mine, children }: PeopleProps) {
                 ))}
               </ul>
             </Section>
+          )}
+          {mine.can_read && !mine.can_manage_permissions && (
+            <Owner target={target} grants={sharing.grants} />
           )}
           <GrantList {...{ target, sharing, canRestrict, onRemoved }} />
           {sharing.outside_access?.has_guests && !sharing.grants.some((one) => one.is_guest) && (

@@ -91,6 +91,10 @@ export const linksText = {
   limits: 'Limits',
   maxViews: 'Max. Aufrufe',
   maxDownloads: 'Max. Downloads',
+  maxViewsHint: 'Zählt Besucher: jeden einmal in 8 Stunden.',
+  maxDownloadsHint:
+    'Zählt pro Besucher: ein Download je Datei oder ZIP-Archiv. ' +
+    'Dieselbe Datei zählt innerhalb von 8 Stunden in der Regel nicht erneut.',
   maxFiles: 'Max. Dateien',
   maxFileSize: 'Max. Dateigröße',
   extensions: 'Erlaubte Dateiendungen',
@@ -123,6 +127,7 @@ export const linksText = {
   logEmptyHint: 'Hier erscheinen alle Zugriffe, auch abgelehnte.',
   time: 'Zeit',
   visitor: 'Besucher',
+  otherBrowser: 'Anderer Browser',
   action: 'Aktion',
   result: 'Ergebnis',
   times: (count: number) => ` ×${count}`,

@@ -33,6 +33,11 @@ export const sharingText = {
   inheritedFrom: 'Von',
   removeNamed: (name: string) => `${name} entfernen`,
   removed: (name: string) => `${name} wurde entfernt.`,
+  askOwner: 'Sie können keine Personen hinzufügen. Bitten Sie den Eigentümer darum.',
+  unreadableUsage: (size: string) =>
+    `${size} davon belegen Dateien von Ihnen, die Sie nicht öffnen können, ` +
+    'etwa in einem Teamordner, aus dem Sie entfernt wurden. Um den Platz freizugeben, ' +
+    'bitten Sie dessen Verwalter, die Dateien zu übernehmen oder endgültig zu löschen.',
   cannotManage: 'Nur wer den Teamordner verwaltet, kann Personen hinzufügen.',
   accessEnds: (date: string) => `Zugriff endet: ${date}`,
   accessEnded: 'Zugriff beendet',

@@ -78,6 +78,10 @@ export const linksText = {
   limits: 'Limits',
   maxViews: 'Maximum views',
   maxDownloads: 'Maximum downloads',
+  maxViewsHint: 'Counts visitors: each one counts once in 8 hours.',
+  maxDownloadsHint:
+    'Counts per visitor: one download for each file or ZIP archive. ' +
+    'Downloading the same file again within 8 hours usually does not count.',
   maxFiles: 'Maximum files',
   maxFileSize: 'Largest file',
   extensions: 'Allowed file extensions',
@@ -109,6 +113,7 @@ export const linksText = {
   logEmptyHint: 'Every access appears here, including refused ones.',
   time: 'Time',
   visitor: 'Visitor',
+  otherBrowser: 'Other browser',
   action: 'Action',
   result: 'Result',
   times: (count: number) => ` ×${count}`,

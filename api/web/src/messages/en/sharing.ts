@@ -30,6 +30,11 @@ export const sharingText = {
   inheritedFrom: 'From',
   removeNamed: (name: string) => `Remove ${name}`,
   removed: (name: string) => `Removed ${name}.`,
+  askOwner: 'You cannot add people. Ask the owner to share it.',
+  unreadableUsage: (size: string) =>
+    `${size} of this is in files of yours that you cannot open, ` +
+    'for example in a team folder that you were removed from. To free the space, ' +
+    'ask a manager of that folder to become their owner or to delete them permanently.',
   cannotManage: 'Only those who manage the team folder can add people.',
   accessEnds: (date: string) => `Access ends ${date}`,
   accessEnded: 'Access has ended',

@@ -87,6 +87,10 @@ export const linksText = {
   limits: 'Límites',
   maxViews: 'Máximo de visitas',
   maxDownloads: 'Máximo de descargas',
+  maxViewsHint: 'Cuenta visitantes: cada uno cuenta una vez en 8 horas.',
+  maxDownloadsHint:
+    'Cuenta por visitante: una descarga por archivo o ZIP. ' +
+    'Volver a descargar el mismo archivo en 8 horas no suele contar.',
   maxFiles: 'Máximo de archivos',
   maxFileSize: 'Tamaño máx. de archivo',
   extensions: 'Extensiones permitidas',
@@ -122,6 +126,7 @@ export const linksText = {
   logEmptyHint: 'Aquí aparecen todos los accesos, incluso los rechazados.',
   time: 'Fecha',
   visitor: 'Visitante',
+  otherBrowser: 'Otro navegador',
   action: 'Acción',
   result: 'Resultado',
   times: (count: number) => ` ×${count}`,

@@ -31,6 +31,11 @@ export const sharingText = {
   inheritedFrom: 'De',
   removeNamed: (name: string) => `Quitar a ${name}`,
   removed: (name: string) => `Se quitó a ${name}.`,
+  askOwner: 'No puedes añadir personas. Pide al propietario que lo comparta.',
+  unreadableUsage: (size: string) =>
+    `${size} corresponden a archivos tuyos que no puedes abrir, ` +
+    'por ejemplo en una carpeta de equipo de la que te han quitado. Para liberar el espacio, ' +
+    'pide a quien la gestiona que asuma su propiedad o los elimine definitivamente.',
   cannotManage: 'Solo quienes gestionan la carpeta de equipo pueden añadir personas.',
   accessEnds: (date: string) => `Acceso hasta el ${date}`,
   accessEnded: 'Acceso finalizado',

@@ -94,6 +94,10 @@ export const linksText = {
   limits: 'Limites',
   maxViews: 'Vues max.',
   maxDownloads: 'Téléchargements max.',
+  maxViewsHint: 'Compte les visiteurs : chacun compte une fois en 8 heures.',
+  maxDownloadsHint:
+    'Compte par visiteur : un téléchargement par fichier ou archive ZIP. ' +
+    'Retélécharger le même fichier dans les 8 heures ne compte généralement pas.',
   maxFiles: 'Fichiers max.',
   maxFileSize: 'Taille max. par fichier',
   extensions: 'Extensions autorisées',
@@ -129,6 +133,7 @@ export const linksText = {
   logEmptyHint: 'Tous les accès figurent ici, même refusés.',
   time: 'Date',
   visitor: 'Visiteur',
+  otherBrowser: 'Autre navigateur',
   action: 'Action',
   result: 'Résultat',
   times: (count: number) => ` ×${count}`,

@@ -33,6 +33,11 @@ export const sharingText = {
   inheritedFrom: 'Via',
   removeNamed: (name: string) => `Retirer ${name}`,
   removed: (name: string) => `Vous avez retiré ${name}.`,
+  askOwner: 'Vous ne pouvez ajouter personne. Demandez-le au propriétaire.',
+  unreadableUsage: (size: string) =>
+    `Vos fichiers que vous ne pouvez pas ouvrir en occupent ${size}, ` +
+    'par exemple dans un dossier d’équipe dont on vous a retiré. Pour libérer cet espace, ' +
+    'demandez à un gestionnaire d’en devenir propriétaire ou de les supprimer définitivement.',
   cannotManage: 'Seules les personnes qui gèrent le dossier d’équipe peuvent en ajouter d’autres.',
   accessEnds: (date: string) => `Accès jusqu’au ${date}`,
   accessEnded: 'Accès expiré',

@@ -85,6 +85,10 @@ export const linksText = {
   limits: 'Limieten',
   maxViews: 'Max. weergaven',
   maxDownloads: 'Max. downloads',
+  maxViewsHint: 'Telt bezoekers: elke bezoeker telt één keer per 8 uur.',
+  maxDownloadsHint:
+    'Telt per bezoeker: één download per bestand of ZIP-archief. ' +
+    'Hetzelfde bestand binnen 8 uur opnieuw downloaden telt meestal niet mee.',
   maxFiles: 'Max. bestanden',
   maxFileSize: 'Max. bestandsgrootte',
   extensions: 'Toegestane extensies',
@@ -117,6 +121,7 @@ export const linksText = {
   logEmptyHint: 'Hier verschijnen alle bezoeken, ook geweigerde.',
   time: 'Tijd',
   visitor: 'Bezoeker',
+  otherBrowser: 'Andere browser',
   action: 'Actie',
   result: 'Resultaat',
   times: (count: number) => ` ×${count}`,

@@ -33,6 +33,11 @@ export const sharingText = {
   inheritedFrom: 'Van',
   removeNamed: (name: string) => `${name} verwijderen`,
   removed: (name: string) => `${name} is verwijderd.`,
+  askOwner: 'Je kunt geen mensen toevoegen. Vraag de eigenaar om het te delen.',
+  unreadableUsage: (size: string) =>
+    `${size} hiervan zit in bestanden van jou die je niet kunt openen, ` +
+    'bijvoorbeeld in een teammap waaruit je bent verwijderd. Vraag een beheerder van die map ' +
+    'om eigenaar te worden of ze definitief te verwijderen, dan komt de ruimte vrij.',
   cannotManage: 'Alleen wie de teammap beheert, kan mensen toevoegen.',
   accessEnds: (date: string) => `Toegang eindigt ${date}`,
   accessEnded: 'Toegang is beëindigd',
