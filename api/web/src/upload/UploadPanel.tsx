@@ -6,6 +6,7 @@ import {
   CircleCheck,
   CircleMinus,
   Pause,
+  Pencil,
   Play,
   RotateCcw,
   X,
@@ -19,16 +20,19 @@ import { usePhone } from '../components/phone';
 import { publishHeight, toast } from '../components/Toast';
 import { FileIcon } from '../files/FileIcon';
 import { splitPath } from '../files/items';
-import { formatBytes, formatDuration } from '../format';
+import { formatBytes, formatDuration, formatNumber } from '../format';
 import { commonText, uploadText } from '../messages';
 import { useStore } from '../store';
+import { DropQuestion } from './DropQuestion';
 import type { Entry, Status } from './entry';
+import { findRefusedName } from './names';
 import { chooseFiles } from './pick';
 import { waiting } from './transport';
 import { questions, revision, uploads } from './uploads';
 
 const ClashDialog = lazy(() => import('./ClashDialog'));
-const RedirectDialog = lazy(() => import('./RedirectDialog'));
+const DestinationDialog = lazy(() => import('./DestinationDialog'));
+const RenameDialog = lazy(() => import('./RenameDialog'));
 
 const trackHeight = publishHeight('--uploads-height');
 
@@ -37,7 +41,7 @@ const ORDER: Status[] = ['failed', 'missing', 'uploading', 'paused', 'queued', '
 const TICK_MS = 500;
 const SPEED_SAMPLES = 20;
 
-function Row({ entry }: { entry: Entry }) {
+function Row({ entry, onRename }: { entry: Entry; onRename: (entry: Entry) => void }) {
   const { status, path, size, sent, message, skipped } = entry;
   const name = splitPath(entry.target?.path ?? path)[1];
   const note =
@@ -67,7 +71,14 @@ function Row({ entry }: { entry: Entry }) {
           onClick={() => uploads.resume([entry])}
         />
       )}
-      {status === 'failed' && (
+      {status === 'failed' && entry.hasBadName && (
+        <IconButton
+          icon={Pencil}
+          label={uploadText.rename(findRefusedName(entry).name)}
+          onClick={() => onRename(entry)}
+        />
+      )}
+      {status === 'failed' && !entry.hasBadName && (
         <IconButton
           icon={RotateCcw}
           label={uploadText.retry(name)}
@@ -97,13 +108,26 @@ function Question() {
 /** Offers another destination for failed uploads, whose files may exist only in the browser. */
 function Redirect({ failed }: { failed: Entry[] }) {
   const [isOpen, setOpen] = useState(false);
-  const entries = failed.filter(({ file }) => file);
+  const entries = failed.filter(({ file, handle }) => file ?? handle);
   if (entries.length === 0) return null;
+  const pick = ({ path, file, handle, job }: Entry) => ({
+    path,
+    file,
+    handle,
+    isOnlyCopy: job.isStored,
+  });
   return (
     <div>
       <Button onClick={() => setOpen(true)}>{uploadText.redirect}</Button>
       <Suspense>
-        {isOpen && <RedirectDialog entries={entries} onClose={() => setOpen(false)} />}
+        {isOpen && (
+          <DestinationDialog
+            title={uploadText.redirect}
+            picked={entries.map(pick)}
+            onStored={() => uploads.remove(entries)}
+            onClose={() => setOpen(false)}
+          />
+        )}
       </Suspense>
     </div>
   );
@@ -137,12 +161,13 @@ function supply(kind: 'files' | 'folder'): void {
   );
 }
 
-export function UploadPanel() {
+function Queue() {
   useStore(revision);
   const isWaiting = useStore(waiting) > 0;
   const isPhone = usePhone();
   const [chosenOpen, setOpen] = useState<boolean>();
   const [isAsking, setAsking] = useState(false);
+  const [renamed, setRenamed] = useState<Entry>();
   const entries = uploads.entries();
   const having = (status: Status) =>
     entries.filter((entry) => entry.status === status && !entry.skipped);
@@ -180,8 +205,13 @@ export function UploadPanel() {
   ]
     .filter(Boolean)
     .join(' ');
-  const progress = uploadText.progress(formatBytes(sent), formatBytes(total));
-  const timeLeft = speed > 0 ? uploadText.timeLeft(formatDuration((total - sent) / speed)) : '';
+  // Until all sizes are known, files are counted instead of bytes.
+  const hasSizes = !counted.some(({ isUnread }) => isUnread);
+  const [value, max] = hasSizes ? [sent, total] : [done, counted.length];
+  const format = hasSizes ? formatBytes : formatNumber;
+  const progress = uploadText.progress(format(value), format(max));
+  const timeLeft =
+    hasSizes && speed > 0 ? uploadText.timeLeft(formatDuration((total - sent) / speed)) : '';
   return (
     <section ref={trackHeight} className="uploads" aria-label={uploadText.uploads}>
       <div className="uploads-header">
@@ -222,8 +252,8 @@ export function UploadPanel() {
           <Meter
             kind="progress"
             label={uploadText.uploads}
-            value={sent}
-            max={total}
+            value={value}
+            max={max}
             valueText={progress}
           />
         )}
@@ -248,7 +278,7 @@ export function UploadPanel() {
             {[...ORDER.flatMap(having), ...declined, ...identical]
               .slice(0, ROWS_MAX)
               .map((entry) => (
-                <Row key={entry.job.id + entry.index} entry={entry} />
+                <Row key={entry.job.id + entry.index} entry={entry} onRename={setRenamed} />
               ))}
             {entries.length > ROWS_MAX && (
               <li className="small muted">{uploadText.more(entries.length - ROWS_MAX)}</li>
@@ -257,6 +287,9 @@ export function UploadPanel() {
         </div>
       )}
       <Question />
+      <Suspense>
+        {renamed && <RenameDialog entry={renamed} onClose={() => setRenamed(undefined)} />}
+      </Suspense>
       {isAsking && (
         <FormDialog
           title={uploadText.cancelTitle}
@@ -272,5 +305,14 @@ export function UploadPanel() {
         </FormDialog>
       )}
     </section>
+  );
+}
+
+export function UploadPanel() {
+  return (
+    <>
+      <Queue />
+      <DropQuestion />
+    </>
   );
 }

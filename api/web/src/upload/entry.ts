@@ -2,6 +2,8 @@ import { ApiError, type ErrorCode, errorMessage } from '../api/errors';
 import type { Place } from '../files/items';
 import { uploadText } from '../messages';
 import type { Outsider } from '../sharing/SharingMarks';
+import { findRefusedName } from './names';
+import { openFiles } from './pick';
 
 /** `missing`: the page was reloaded, and the user has to choose the file again. */
 export type Status = 'queued' | 'uploading' | 'paused' | 'missing' | 'failed' | 'done';
@@ -14,6 +16,8 @@ export interface SavedEntry {
   path: string;
   size: number;
   lastModified: number;
+  /** The size and the time are not known yet, and are 0. */
+  isUnread?: boolean;
   /** An empty folder to create. */
   isFolder: boolean;
   /** The file that it becomes the next version of, whatever its path is. */
@@ -24,6 +28,8 @@ export interface SavedEntry {
   isPaused?: boolean;
   /** Why it failed. Set only in the saved copy. */
   failure?: string;
+  /** It failed because the server does not accept a name in its path. */
+  hasBadName?: boolean;
   /** Another file of the job has its name, so it gets a number. */
   isNamesake?: boolean;
 }
@@ -41,6 +47,8 @@ export interface Target {
 export interface Entry extends SavedEntry {
   job: Job;
   file?: File;
+  /** A dropped file that is not opened yet. */
+  handle?: FileSystemFileEntry;
   status: Status;
   /** Bytes that the server has. */
   sent: number;
@@ -83,6 +91,8 @@ export interface Job {
   checking?: Promise<void>;
   /** Set while the destination is being checked. */
   planning?: AbortController;
+  /** The sizes of its next files are being read. */
+  isReading?: boolean;
   /** The browser has a copy of the files. */
   isStored?: boolean;
   /** Lets other tabs take the job over. */
@@ -99,8 +109,21 @@ export function contentOf(entry: Entry): File {
   return entry.file;
 }
 
-/** Names a destination that is gone. The general messages would seem to be about the upload. */
-export function describeLoss({ job, target }: Entry, code?: ErrorCode): string | undefined {
+/** Learns the size and the time of files, and fails those that cannot be opened. */
+export async function readSizes(entries: Entry[]): Promise<void> {
+  await openFiles(entries);
+  for (const entry of entries) {
+    const { size, lastModified } = entry.file ?? {};
+    if (entry.file) Object.assign(entry, { size, lastModified, isUnread: false });
+    else Object.assign(entry, { status: 'failed', message: uploadText.unreadable });
+  }
+}
+
+/** Names the folder that a refusal is about. The general messages would blame the file. */
+function blameFolder(entry: Entry, code?: ErrorCode): string | undefined {
+  const { job, target } = entry;
+  const refused = entry.hasBadName && findRefusedName(entry);
+  if (refused && refused.isFolder) return uploadText.badFolderName(refused.name);
   const name = job.accepted?.name;
   if (!name || target?.replaces) return undefined;
   if (code === 'TRASHED') return uploadText.destinationTrashed(name);
@@ -108,12 +131,20 @@ export function describeLoss({ job, target }: Entry, code?: ErrorCode): string |
   return code === 'NOT_FOUND' && !target ? uploadText.destinationGone(name) : undefined;
 }
 
+/** Fails an entry with the server's error, for which `message` is the general text. */
+export function refuse(
+  entry: Entry,
+  error: { code?: ErrorCode; reason?: string } | undefined,
+  message: string,
+): void {
+  entry.status = 'failed';
+  entry.hasBadName = error?.reason === 'invalid_name';
+  entry.message = blameFolder(entry, error?.code) ?? message;
+}
+
 export function fail(failed: Entry[], error: unknown): void {
-  const code = error instanceof ApiError ? error.code : undefined;
-  for (const entry of failed) {
-    entry.status = 'failed';
-    entry.message = describeLoss(entry, code) ?? errorMessage(error);
-  }
+  const refusal = error instanceof ApiError ? error.body?.error : undefined;
+  for (const entry of failed) refuse(entry, refusal, errorMessage(error));
 }
 
 /** The fields that a batch item and an upload session have in common. */

@@ -1,9 +1,24 @@
-/** A file that the user chose, or an empty folder if `file` is absent. */
+/** A file that the user chose, or an empty folder if it has neither `file` nor `handle`. */
 export interface Picked {
   path: string;
   file?: File;
+  /** A dropped file that is not opened yet. */
+  handle?: FileSystemFileEntry;
   /** It came from the camera or another app, so the user cannot choose it again. */
   isOnlyCopy?: boolean;
+}
+
+/** Opening a file or reading its size waits for the disk, so only this many are read at a time. */
+export const READ_AT_ONCE = 200;
+
+/** Gives each of these its `file`, unless that cannot be opened. */
+export async function openFiles(picked: Picked[]): Promise<void> {
+  const open = async (one: Picked) => {
+    const { handle } = one;
+    if (!handle || one.file) return;
+    one.file = await new Promise<File | undefined>((ok) => handle.file(ok, () => ok(undefined)));
+  };
+  await Promise.all(picked.map(open));
 }
 
 /** Opens the system's file dialog. */
@@ -28,12 +43,7 @@ export function chooseFiles(
 }
 
 async function readEntry(entry: FileSystemEntry, path: string): Promise<Picked[]> {
-  if (entry.isFile) {
-    const file = await new Promise<File>((ok, fail) =>
-      (entry as FileSystemFileEntry).file(ok, fail),
-    );
-    return [{ path, file }];
-  }
+  if (entry.isFile) return [{ path, handle: entry as FileSystemFileEntry }];
   const reader = (entry as FileSystemDirectoryEntry).createReader();
   const found: Picked[][] = [];
   for (;;) {
@@ -54,5 +64,7 @@ export async function readDrop({ items }: DataTransfer): Promise<Picked[]> {
     if (entry?.isDirectory) return readEntry(entry, entry.name);
     return file ? [{ path: file.name, file }] : [];
   });
-  return (await Promise.all(pending)).flat();
+  const picked = (await Promise.all(pending)).flat();
+  await openFiles(picked.slice(0, READ_AT_ONCE));
+  return picked;
 }

@@ -13,7 +13,15 @@ import {
   resourceOf,
 } from '../files/queries';
 import { uploadText } from '../messages';
-import { type Entry, fail, foldName as fold, type Reached, SMALL_MAX, type Target } from './entry';
+import {
+  type Entry,
+  fail,
+  foldName as fold,
+  type Reached,
+  readSizes,
+  SMALL_MAX,
+  type Target,
+} from './entry';
 import type { createComparison } from './identical';
 import { abandonSession } from './session';
 import { persist } from './transport';
@@ -171,6 +179,7 @@ async function findClashes(destination: Destination, entries: Entry[], signal: A
   let compare: ReturnType<typeof createComparison> | undefined;
   const matched = new Set<string>();
   const skipIfIdentical = async (entry: Entry, item: Item) => {
+    if (entry.isUnread) await readSizes([entry]);
     const { file } = entry;
     if (!file || !isFile(item) || item.size !== file.size || matched.has(item.id)) return false;
     const isSame = (compare ??= (await import('./identical')).createComparison(signal));
@@ -185,6 +194,7 @@ async function findClashes(destination: Destination, entries: Entry[], signal: A
   for (const entry of entries) {
     const path = entry.target?.path ?? entry.path;
     const item = (await find(path).catch(failOnly(entry, signal))) ?? undefined;
+    if (item && entry.isUnread) await readSizes([entry]);
     if (!isOpen(entry)) continue;
     if (entry.isFolder) {
       if (item?.type === 'folder') skip(entry, 'identical');
@@ -244,8 +254,13 @@ export async function plan(
     else decided.set(entry, { fileId: item.id, versionId: item.version_id });
   }
   const open = entries.filter((entry) => isOpen(entry) && !postponed.has(entry));
+  const above = new Map<string, Reached[]>();
   for (const entry of open) {
-    entry.reaches = await persist(signal, () => destination.foldersAbove(entry.path));
+    const [parent] = splitPath(entry.path);
+    const folders =
+      above.get(parent) ?? (await persist(signal, () => destination.foldersAbove(entry.path)));
+    above.set(parent, folders);
+    entry.reaches = [...folders];
     const id = (decided.get(entry) ?? entry.target?.replaces)?.fileId;
     if (id) entry.reaches.push({ id, name: splitPath(entry.path)[1] });
   }

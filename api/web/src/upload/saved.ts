@@ -68,6 +68,8 @@ export async function saveJob(job: Job): Promise<void> {
     const { index, path, size, lastModified, isFolder, versionOf, target, sessionId } = entry;
     return {
       ...{ index, path, size, lastModified, isFolder, versionOf, target, sessionId },
+      isUnread: entry.isUnread,
+      hasBadName: entry.hasBadName,
       isNamesake: entry.isNamesake,
       isPaused: entry.status === 'paused',
       failure: entry.status === 'failed' ? (entry.message ?? uploadText.status.failed) : undefined,

@@ -3,7 +3,7 @@ import { sendBatch } from 'scaidrive';
 import { describeError, toAppError } from '../api/errors';
 import type { Place } from '../files/items';
 import { uploadText } from '../messages';
-import { contentOf, describeLoss, type Entry, type Guard, versionFields } from './entry';
+import { contentOf, type Entry, type Guard, refuse, versionFields } from './entry';
 import { uploadTransport } from './transport';
 import { tryNextName } from './unseen';
 
@@ -40,9 +40,11 @@ export async function sendSmallFiles(
   for (const [at, { status, error }] of results.entries()) {
     const entry = readable[at]?.entry;
     if (!entry || (error?.code === 'NAME_CONFLICT' && tryNextName(entry))) continue;
-    entry.status = status === 'rejected' ? 'failed' : 'done';
+    if (status === 'rejected') {
+      refuse(entry, error ?? undefined, error ? describeError(error, error.detail) : '');
+      continue;
+    }
+    entry.status = 'done';
     if (status === 'conflict') entry.message = uploadText.conflicted;
-    else if (error)
-      entry.message = describeLoss(entry, error.code) ?? describeError(error, error.detail);
   }
 }

@@ -7,10 +7,8 @@ const pick = (paths: string[]) => paths.map((path) => ({ path, file: new File([]
 
 test.each([
   [['a/.DS_Store', 'a/~$plan.docx', 'a/thumbs.DB', 'a/.~lock.b.odt#', 'a/b.odt'], ['a/b.odt']],
-  [
-    ['.DS_Store', '~$plan.docx'],
-    ['.DS_Store', '~$plan.docx'],
-  ],
+  [['.DS_Store', '~$plan.docx', 'plan.docx'], ['plan.docx']],
+  [['~$plan.docx'], ['~$plan.docx']],
   [
     ['a/.env', 'a/notes~', 'a/Thumbs.db.txt'],
     ['a/.env', 'a/notes~', 'a/Thumbs.db.txt'],

@@ -5,15 +5,16 @@ const SYSTEM_NAME =
   /^(\.DS_Store|\._.+|\.Spotlight-V100|\.TemporaryItems|\.Trashes|\.fseventsd|\.apdisk|\.DocumentRevisions-V100|Icon\r|\.directory|\.~lock\..+#|~\$.+|Thumbs\.db|desktop\.ini|\$RECYCLE\.BIN|System Volume Information)$/i;
 
 /**
- * Separates the system files inside chosen folders from the rest. An item that the user chose by
- * itself is kept whatever its name, and so is a folder that holds only system files.
+ * Separates system files from the rest. An item that the user chose alone is kept whatever its
+ * name, and so is a folder that holds only system files.
  */
 export function splitSystemFiles(picked: Picked[]): { kept: Picked[]; skipped: Picked[] } {
   const [kept, skipped]: [Picked[], Picked[]] = [[], []];
   const emptied = new Set<string>();
+  const isAlone = new Set(picked.map(({ path }) => path.split('/', 1)[0])).size === 1;
   for (const entry of picked) {
     const names = entry.path.split('/');
-    const at = names.findIndex((name, depth) => depth > 0 && SYSTEM_NAME.test(name));
+    const at = names.findIndex((name, depth) => (depth > 0 || !isAlone) && SYSTEM_NAME.test(name));
     (at < 0 ? kept : skipped).push(entry);
     if (at > 0) emptied.add(names.slice(0, at).join('/'));
   }

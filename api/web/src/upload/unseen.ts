@@ -35,7 +35,8 @@ export async function planUnseen(place: Place, entries: Entry[], signal: AbortSi
   for (const entry of entries) {
     const [parent, path] = splitPath(entry.path);
     const folder = entry.isFolder ? entry.path : parent;
-    entry.target ??= { path, folderId: await persist(signal, () => ensure(folder)), attempt: 1 };
+    if (!entry.target?.folderId)
+      entry.target = { path, folderId: await persist(signal, () => ensure(folder)), attempt: 1 };
     entry.isRepeat = false;
     if (entry.isFolder) entry.status = 'done';
   }

@@ -48,7 +48,7 @@ vi.mock('../api/client', () => {
 vi.mock('./plan', () => ({
   plan(_: unknown, entries: Entry[]) {
     for (const entry of entries)
-      Object.assign(entry, { target: { path: entry.path }, isRepeat: false });
+      Object.assign(entry, { target: { path: entry.path, folderId: 'to' }, isRepeat: false });
     return Promise.resolve();
   },
 }));

@@ -6,9 +6,9 @@ import { isSamePlace, numberedName, type Place, splitPath } from '../files/items
 import { refreshFiles } from '../files/queries';
 import { browsingText, offlineText } from '../messages';
 import { createStore } from '../store';
-import { type Accepted, type Entry, fail, foldName, type Job, SMALL_MAX } from './entry';
+import { type Accepted, type Entry, fail, foldName, type Job, readSizes, SMALL_MAX } from './entry';
 import { reviewExposures } from './exposure';
-import type { Picked } from './pick';
+import { openFiles, type Picked, READ_AT_ONCE } from './pick';
 import { type Choice, type Clash, plan } from './plan';
 import { openSavedJobs, restoreJobs, saveJob, saveNewJob } from './saved';
 import { abandonSession, loadLargeUploads } from './session';
@@ -21,6 +21,8 @@ const TASKS_MAX = 3;
 const BATCH_FILES_MAX = 200;
 const BATCH_BYTES_MAX = 4 << 20;
 const SAVE_EVERY_MS = 1000;
+/** Saving a long queue takes longer, so it is done less often. */
+const SAVE_PAUSE_PER_ENTRY_MS = 0.5;
 
 export interface Question {
   id: string;
@@ -39,14 +41,21 @@ let saving: ReturnType<typeof setTimeout> | undefined;
 
 const entries = () => jobs.flatMap((job) => job.entries);
 const isActive = ({ status }: Entry) => status === 'queued' || status === 'uploading';
-const lacksFile = (entry: Entry) => !entry.file && !entry.isFolder && entry.status !== 'done';
+const lacksFile = (entry: Entry) =>
+  !entry.file && !entry.handle && !entry.isFolder && entry.status !== 'done';
 const isWaiting = (entry: Entry) => entry.status === 'queued' && !entry.abort;
 const needsPlan = (entry: Entry) => isWaiting(entry) && (!entry.target || !!entry.isRepeat);
-const isReady = (entry: Entry) => isWaiting(entry) && !needsPlan(entry);
+/** A file that turned out to be large after planning. Only a batch creates its own folders. */
+const needsFolder = (entry: Entry) =>
+  isWaiting(entry) && entry.size > SMALL_MAX && !entry.versionOf && !entry.target?.folderId;
+const isReady = (entry: Entry) =>
+  isWaiting(entry) && !entry.isUnread && !needsPlan(entry) && !needsFolder(entry);
+const isUnplanned = (entry: Entry) => needsPlan(entry) || needsFolder(entry);
 
 function save(): void {
   clearTimeout(saving);
-  saving = tasks > 0 ? setTimeout(save, SAVE_EVERY_MS) : undefined;
+  const pause = Math.max(SAVE_EVERY_MS, entries().length * SAVE_PAUSE_PER_ENTRY_MS);
+  saving = tasks > 0 ? setTimeout(save, pause) : undefined;
   jobs.forEach((job) => void saveJob(job));
 }
 
@@ -83,7 +92,7 @@ function recheckInTurn(job: Job, signal: AbortSignal, hasReached = false): Promi
 }
 
 async function planJob(job: Job): Promise<void> {
-  const pending = job.entries.filter(needsPlan);
+  const pending = job.entries.filter(isUnplanned);
   for (const entry of pending) entry.reaches = undefined;
   job.planning = new AbortController();
   const { signal } = job.planning;
@@ -95,7 +104,7 @@ async function planJob(job: Job): Promise<void> {
   // Planning creates folders.
   await recheckInTurn(job, signal)
     .then(() => plan(job.place, pending, signal, ask, confirm))
-    .catch((error) => fail(pending.filter(needsPlan), error));
+    .catch((error) => fail(pending.filter(isUnplanned), error));
   job.planning = undefined;
   advance();
 }
@@ -141,15 +150,36 @@ async function run(job: Job, batch: Entry[]): Promise<void> {
   if (tasks === 0) void refreshFiles();
 }
 
+async function read(job: Job, unread: Entry[]): Promise<void> {
+  job.isReading = true;
+  tasks += 1;
+  await readSizes(unread);
+  // Reading files from a dialog blocks the page, which needs a turn between two reads.
+  await new Promise((resume) => setTimeout(resume));
+  job.isReading = false;
+  tasks -= 1;
+  advance();
+}
+
+function wantsPlan({ entries: all, isReading }: Job): boolean {
+  if (all.some(needsPlan)) return true;
+  // One plan serves many large files, once no batch can create their folders at the same time.
+  const isBatched = (entry: Entry) => entry.size <= SMALL_MAX && (!!entry.abort || isReady(entry));
+  return !isReading && all.some(needsFolder) && !all.some(isBatched);
+}
+
 /** Starts whatever can start. Call it after every change to an entry. */
 function advance(): void {
   for (const job of jobs) {
-    if (!job.planning && job.entries.some(needsPlan)) void planJob(job);
+    if (!job.planning && wantsPlan(job)) void planJob(job);
     while (tasks < TASKS_MAX) {
       const batch = nextTask(job);
       if (batch.length === 0) break;
       void run(job, batch);
     }
+    if (job.planning || job.isReading || tasks >= TASKS_MAX) continue;
+    const unread = job.entries.filter((entry) => entry.isUnread && isWaiting(entry));
+    if (unread.length > 0) void read(job, unread.slice(0, READ_AT_ONCE));
   }
   if (tasks === 0 || saving === undefined) save();
   revision.set(revision.get() + 1);
@@ -157,18 +187,19 @@ function advance(): void {
 
 /** Gives files to the entries that lost theirs in a reload, and returns the files left over. */
 function reattach(picked: Picked[], candidates: Entry[]): Picked[] {
+  if (candidates.length === 0) return picked;
   const stamp = (path: string, file: { size: number; lastModified: number }) =>
     `${file.size}/${file.lastModified}/${path}`;
   const byPath = new Map<string, Entry[]>();
   for (const entry of candidates) {
-    const key = stamp(entry.path, entry);
+    const key = entry.isUnread ? entry.path : stamp(entry.path, entry);
     byPath.set(key, [...(byPath.get(key) ?? []), entry]);
   }
   // The last file of a folder can be chosen by itself.
   const [only] = candidates.length === 1 ? candidates : [];
   if (only) byPath.set(stamp(splitPath(only.path)[1], only), [only]);
   return picked.filter(({ path, file }) => {
-    const entry = file && byPath.get(stamp(path, file))?.find(lacksFile);
+    const entry = file && (byPath.get(path) ?? byPath.get(stamp(path, file)))?.find(lacksFile);
     if (!entry) return true;
     Object.assign(entry, { file, status: 'queued', message: undefined });
     entry.job.checkedAt = undefined;
@@ -188,8 +219,9 @@ function avoidWaitingNames(place: Place, picked: Picked[]): Picked[] {
   );
   const byPath = new Map(others.map((entry) => [foldName(entry.path), entry]));
   const taken = new Set([...others, ...picked].map(({ path }) => foldName(path)));
-  return picked.flatMap(({ path, file }) => {
-    if (!byPath.has(foldName(path))) return [{ path, file }];
+  return picked.flatMap((one) => {
+    const { path, file } = one;
+    if (!byPath.has(foldName(path))) return [one];
     const [parent, name] = splitPath(path);
     for (let number = 2, free = path; ; number++) {
       const other = byPath.get(foldName(free));
@@ -205,6 +237,15 @@ function avoidWaitingNames(place: Place, picked: Picked[]): Picked[] {
 
 /** With `isOnlyCopy` or offline, resolves to whether the files would survive a reload. */
 function enqueue(place: Place, picked: Picked[], accepted: Accepted, versionOf?: string) {
+  // Storing files, or matching them with earlier uploads, needs them all.
+  const needsAll = offline.get() || missing().length > 0;
+  const create = () => createJob(place, picked, accepted, versionOf);
+  return needsAll && picked.some(({ handle }) => handle)
+    ? openFiles(picked).then(create)
+    : create();
+}
+
+function createJob(place: Place, picked: Picked[], accepted: Accepted, versionOf?: string) {
   const isOffline = offline.get();
   const unattached = reattach(
     picked,
@@ -215,10 +256,15 @@ function enqueue(place: Place, picked: Picked[], accepted: Accepted, versionOf?:
   const fresh = isOffline && !versionOf ? avoidWaitingNames(place, unattached) : unattached;
   const checkedAt = isOffline ? undefined : interruptions.get();
   const job: Job = { id: randomId(), place, entries: [], accepted, checkedAt };
-  job.entries = fresh.map(({ path, file }, index) => ({
-    ...{ job, index, path, file, versionOf, isFolder: !file, size: file?.size ?? 0 },
-    ...{ lastModified: file?.lastModified ?? 0, status: 'queued' as const, sent: 0 },
-  }));
+  job.entries = fresh.map(({ path, file, handle }, index) => {
+    const isFolder = !file && !handle;
+    const known = isOffline || index < READ_AT_ONCE ? file : undefined;
+    return {
+      ...{ job, index, path, file, handle, versionOf, isFolder, isUnread: !isFolder && !known },
+      ...{ size: known?.size ?? 0, lastModified: known?.lastModified ?? 0 },
+      ...{ status: 'queued' as const, sent: 0 },
+    };
+  });
   let saved = Promise.resolve(false);
   if (fresh.length > 0) {
     if (!uploads.isUnfinished()) jobs = [];

@@ -57,6 +57,9 @@ export const uploadText = {
   unreadable:
     'Die Datei ist nicht lesbar oder wurde nach der Auswahl geändert. Laden Sie sie erneut ' +
     'hoch.',
+  rename: (name: string) => `„${name}“ umbenennen`,
+  badFolderName: (name: string) => `Der Ordnername „${name}“ ist nicht erlaubt.`,
+  chooseDestination: (subject: string) => `Ordner für ${subject} wählen`,
   redirect: 'In anderen Ordner hochladen',
   destinationTrashed: (name: string) => `„${name}“ liegt im Papierkorb.`,
   destinationGone: (name: string) =>

@@ -57,6 +57,9 @@ export const uploadText = {
   chooseFolder: 'Choisir un dossier',
   noMatch: 'Ces fichiers ne sont pas ceux de l’import, ou ils ont changé depuis.',
   unreadable: 'Le fichier est illisible ou a changé depuis sa sélection. Importez-le de nouveau.',
+  rename: (name: string) => `Renommer « ${name} »`,
+  badFolderName: (name: string) => `Le nom de dossier « ${name} » n’est pas autorisé.`,
+  chooseDestination: (subject: string) => `Choisir un dossier pour ${subject}`,
   redirect: 'Importer dans un autre dossier',
   destinationTrashed: (name: string) => `«\u00a0${name}\u00a0» est dans la corbeille.`,
   destinationGone: (name: string) =>
