@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { expect } from '@playwright/test';
@@ -57,6 +57,49 @@ test('sign in, browse, upload and download', async ({ tab, user }) => {
   await tab.click('button', 'Show as grid');
   await tab.expectImage('.thumbnail img');
   await tab.check('grid');
+});
+
+test('a selection of twelve files is one ZIP archive', async ({ tab, user }) => {
+  const names = Array.from({ length: 12 }, (_, at) => `report-${at + 10}.txt`);
+  await user.putFiles(Object.fromEntries(names.map((name) => [`${name}.d/${name}`, name])));
+  // Recent lists files of different folders.
+  await tab.signIn(user, '/recent');
+  await tab.expectText('.item-name', 'report-');
+  await tab.page.focus('[role=grid]');
+  await tab.pressWithControl('a');
+  await tab.expectText('body', '12 selected');
+  await tab.check('selection');
+  await tab.click('button', 'Download');
+  // The list of entries at the end of an archive names each file once.
+  const archived = async () => {
+    const saved = await readdir(tab.downloads);
+    const zip = await readFile(join(tab.downloads, saved[0] ?? ''), 'latin1');
+    const entries = zip.split('PK\x01\x02').slice(1);
+    const found = names.filter((name) => entries.some((entry) => entry.includes(name)));
+    return { saved: saved.map((name) => name.split('.').at(-1)), found };
+  };
+  await expect.poll(() => archived().catch(String)).toEqual({ saved: ['zip'], found: names });
+});
+
+test('a pasted picture is uploaded and previewed', async ({ tab, user }) => {
+  await user.putFiles({ 'Shots/notes.txt': 'notes' });
+  await tab.signIn(user, `/files/${user.shareId}/${(await user.item('Shots')).id}`);
+  await tab.expectText('.item-name', 'notes.txt');
+  await tab.check('before-paste');
+  await tab.page.evaluate(
+    (bytes) => {
+      const picture = new Blob([new Uint8Array(bytes)], { type: 'image/png' });
+      return navigator.clipboard.write([new ClipboardItem({ 'image/png': picture })]);
+    },
+    [...png()],
+  );
+  await tab.page.focus('[role=grid]');
+  await tab.pressWithControl('v');
+  await tab.expectText('.item-name', 'image.png');
+  expect((await user.read('Shots/image.png')).subarray(1, 4).toString()).toBe('PNG');
+  await tab.click('link', 'image.png', 'main');
+  await tab.expectImage('.preview img');
+  await tab.check('picture');
 });
 
 test('search, find in a PDF, a spreadsheet and the audit log', async ({ tab, user }) => {
