@@ -1,23 +1,14 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import type { Page } from '@playwright/test';
-
 import { act, button, item, writeTree } from './support/app';
+import { dragOnto } from './support/drag';
 import { checkScreen, expect, test } from './support/fixtures';
 import { check, createLink } from './support/links';
 import { hevcMov } from './support/media';
 import type { Schemas, User } from './support/user';
 
 const PHONE = { width: 360, height: 800 };
-
-async function dragOnto(page: Page, files: string[]): Promise<void> {
-  const session = await page.context().newCDPSession(page);
-  const data = { items: [], files, dragOperationsMask: 1 };
-  for (const type of ['dragEnter', 'dragOver', 'drop'] as const) {
-    await session.send('Input.dispatchDragEvent', { type, x: 180, y: 300, data });
-  }
-}
 
 async function names(user: User, path: string): Promise<string[]> {
   const { id } = await user.item(path);

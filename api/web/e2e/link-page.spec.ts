@@ -138,7 +138,7 @@ for (const width of [1280, 360]) {
     });
 
     test('a drop zone confirms each file', async ({ page, user, consoleErrors }) => {
-      consoleErrors.allow(/ERR_FAILED|status of 422/);
+      consoleErrors.allow(/ERR_FAILED/);
       await user.putFiles({ 'Inbox/report.txt': 'original' });
       const limits = { max_file_size: 1000, allowed_extensions: ['txt'], custom_name: 'Reports' };
       await page.goto(await createLink(user, 'Inbox', 'UPLOAD', limits));
@@ -149,7 +149,7 @@ for (const width of [1280, 360]) {
       page.on('request', (request) => {
         if (request.method() === 'POST') keys.push(request.headers()['idempotency-key']);
       });
-      await page.route('**/upload', (route) => route.abort(), { times: 1 });
+      await page.route('**/upload/batch', (route) => route.abort(), { times: 1 });
       await page.getByLabel('Choose files').setInputFiles(textFile('chosen.txt', 'chosen'));
       await page.getByRole('button', { name: 'Retry' }).click();
       const dataTransfer = await page.evaluateHandle(() => {
@@ -167,11 +167,11 @@ for (const width of [1280, 360]) {
         /report.txt.*Received/,
         /large.txt.*exceeds the limit of 1 kB/,
         /<img src=x>.exe.*Only these file types/,
-        /Scan "10".txt.*Rename the file/,
+        /Scan "10".txt.*cannot be used/,
       ]);
       await expect(page.getByRole('button', { name: 'Retry' })).toBeHidden();
-      // The retry repeats its key, and each other file has its own.
-      expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 0, 2, 3]);
+      // The retry repeats its key, and the dropped files share another.
+      expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 0, 2]);
       await check(page, 'drop-done');
       expect(String(await user.read('Inbox/chosen.txt'))).toBe('chosen');
       expect(String(await user.read('Inbox/report.txt'))).toBe('original');
@@ -262,7 +262,7 @@ test('a stalled upload is sent again, and then offers a retry', async ({ page, u
   await page.goto(await createLink(user, 'Inbox', 'UPLOAD'));
   await page.getByLabel('Your name').fill('Eve');
   const keys: (string | undefined)[] = [];
-  await page.route('**/upload', async (route) => {
+  await page.route('**/upload/batch', async (route) => {
     if (keys.push(route.request().headers()['idempotency-key']) > 2) await route.continue();
   });
   await page.getByLabel('Choose files').setInputFiles(textFile('chosen.txt', 'chosen'));
