@@ -18,6 +18,7 @@ import { StorageChart, UsageMeter } from '../forms/Usage';
 import { formOptional } from '../forms/values';
 import { accountText as text, devicesText, formsText, guestsText, languageText } from '../messages';
 import { NoticeSettings } from '../notices/NoticeSettings';
+import { UnreadableUsage } from '../sharing/UnreadableUsage';
 import { AppPasswords } from './Credentials';
 import { Devices } from './Devices';
 import { OpenUploads } from './OpenUploads';
@@ -40,6 +41,7 @@ function Storage({ userId }: { userId: string }) {
   return (
     <Section card title={text.storage} description={text.storageHint}>
       <Loaded query={usage}>{(used) => <StorageChart usage={used} limit={limit} />}</Loaded>
+      {limit != null && <UnreadableUsage />}
       <Loaded query={stats}>
         {(all) => (
           <Table
