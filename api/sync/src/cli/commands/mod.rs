@@ -115,10 +115,11 @@ fn target(command: &Command) -> Option<&String> {
     match command {
         Command::Put { place, .. }
         | Command::Mkdir { place, .. }
-        | Command::Restore { place, .. }
         | Command::Mv { to: place, .. }
         | Command::Cp { to: place, .. } => Some(place),
-        Command::Rm { places, .. } if places.len() == 1 => places.first(),
+        Command::Rm { places, .. } | Command::Restore { places, .. } if places.len() == 1 => {
+            places.first()
+        }
         _ => None,
     }
 }
