@@ -23,7 +23,7 @@ async function storedPaths(user: User): Promise<string[]> {
 }
 
 function numbered(folder: string, count: number): Record<string, string> {
-  const paths = Array.from({ length: count }, (_, at) => `${folder}/${at % 3}/${at}.txt`);
+  const paths = Array.from({ length: count }, (_, at) => `${folder}/${at % 50}/${at}.txt`);
   return Object.fromEntries(paths.map((path) => [path, path]));
 }
 
@@ -56,7 +56,7 @@ test('small files travel together, and a lost response doubles none', async ({
   await expect(page.getByRole('listitem')).toHaveCount(100);
   expect(await storedPaths(user)).toEqual(Object.keys(files).sort());
   expect((await user.read('Inbox/Tree/1/large.bin')).equals(large)).toBe(true);
-  expect(String(await user.read('Inbox/Tree/2/248.txt'))).toBe('Tree/2/248.txt');
+  expect(String(await user.read('Inbox/Tree/48/248.txt'))).toBe('Tree/48/248.txt');
 });
 
 test('a limit refuses single files of a batch', async ({ page, user }, info) => {

@@ -440,7 +440,9 @@ function advance() {
       advance();
     });
   }
-  if (isPacking || queue.length === 0 || counts.running === REQUESTS_AT_ONCE) return;
+  // While a folder is being read, a few files at a time would make many small requests.
+  const enough = counts.reading > 0 ? BATCH_FILES_MAX : 1;
+  if (isPacking || queue.length < enough || counts.running === REQUESTS_AT_ONCE) return;
   isPacking = true;
   pack().finally(() => {
     isPacking = false;
