@@ -82,7 +82,7 @@ test('the access log names browsers and programs', async ({ page, user }) => {
   await choose(page, 'Quarterly figures.txt', 'Access log');
   const log = dialog(page, 'Access log');
   await expect(log.getByText('Firefox (Linux)', { exact: true })).toBeVisible();
-  await expect(log.getByText('curl', { exact: true })).toBeVisible();
+  await expect(log.getByText('curl 8.14.1', { exact: true })).toBeVisible();
   await expect(log).not.toContainText('Mozilla');
 });
 

@@ -14,13 +14,9 @@ import { Visitor } from './Visitor';
 
 type Access = Schemas['LinkAccess'];
 
-/** Returns "Firefox (Linux)" for a browser, and the first word for any other program. */
 function clientName(userAgent: string): string {
   const name = browserName(userAgent);
-  if (name !== userAgent) return name;
-  // Crawlers and chat previews name themselves inside a browser's text.
-  const [, bot] = /compatible; ([^/;)]+)/.exec(name) ?? [];
-  return bot ?? (name.startsWith('Mozilla/') ? text.otherBrowser : name.replace(/[/ ].*/, ''));
+  return name.startsWith('Mozilla/') ? text.otherBrowser : name;
 }
 
 const when = ({ accessed_at }: Access) => (
