@@ -28,7 +28,9 @@ test(
     const texts = page.locator('.comment-text');
     await expect(texts).toHaveText(['<img src=x> Final, @nobody@example.com? @Bob Ray']);
     await expect(texts.locator('*')).toHaveText(['@Bob Ray']);
-    await expect(page.getByText('Not mentioned: nobody@example.com.')).toHaveText(/or thread\.$/);
+    await expect(page.getByText('Not mentioned: nobody@example.com.')).toHaveText(
+      /pick a person\.$/,
+    );
 
     const [first] = (await bob.api<{ comments: { id: string }[] }>('GET', path)).comments;
     const body = { text: 'Yes, since Monday.', reply_to: first?.id };

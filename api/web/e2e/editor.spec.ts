@@ -124,7 +124,7 @@ test('no failed save loses or doubles the text', async ({
   createUser,
   consoleErrors,
 }) => {
-  consoleErrors.allow(/status of (401|409|423|507)|ERR_FAILED/);
+  consoleErrors.allow(/status of (401|409|410|423|507)|ERR_FAILED/);
   const owner = await createUser({ role: 'tenant_admin' });
   const { id: share } = await owner.createShare('Team');
   const member = { principal_type: 'user', principal_id: user.id, role: 'contributor' };

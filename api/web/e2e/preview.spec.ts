@@ -1,23 +1,9 @@
 import { act, button, choose, goTo } from './support/app';
+import { edit, syncEdit } from './support/edits';
 import { checkScreen, expect, test } from './support/fixtures';
 import { pdf, png, wav } from './support/samples';
-import type { Schemas, User } from './support/user';
 
 const SCRIPT = '<script>console.error("ran")</script><img src=x onerror=console.error(1)>';
-
-/** Uploads new content that was edited from the version in `file`. */
-async function edit(user: User, file: Schemas['File'], text: string): Promise<void> {
-  const form = new FormData();
-  const item = {
-    client_ref: '0',
-    path: file.name,
-    replace_file_id: file.id,
-    base_version_id: file.version_id,
-  };
-  form.append('items', JSON.stringify([item]));
-  form.append('content', new Blob([text]));
-  await user.api('POST', `/files/batch?share_id=${file.share_id}`, form);
-}
 
 test(
   'previews show each type, and scripts in files and names stay text',
@@ -97,10 +83,7 @@ test(
       await expect(page.getByText('No conflicts')).toBeVisible();
       expect(String(await user.read('/plan.txt'))).toContain(text);
       if (text === 'from a phone') break;
-      await edit(user, file, 'Title\nfrom a phone\nEnd');
-      const [conflict] = (await user.api<Schemas['ConflictList']>('GET', '/sync/conflicts'))
-        .conflicts;
-      await user.api('POST', `/sync/conflicts/${conflict?.id}/resolve?resolution=KEEP_BOTH`);
+      await syncEdit(user, file, 'Title\nfrom a phone\nEnd');
       await goTo(page, 'Recent');
       await goTo(page, 'Conflicts');
       await expect(page.getByText('Copy kept')).toBeVisible();

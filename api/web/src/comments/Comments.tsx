@@ -23,7 +23,7 @@ import { EmptyState, ErrorState, Loaded } from '../components/States';
 import { Time } from '../components/Time';
 import { toast, toastError } from '../components/Toast';
 import { itemUrl } from '../files/paths';
-import { commentsText, commonText } from '../messages';
+import { commentsText } from '../messages';
 import { Composer } from './Composer';
 import { mentionForms, splitAtMentions } from './mentions';
 import { type Comment, PAGE_SIZE, refreshComments, useLiveComments } from './queries';
@@ -74,7 +74,7 @@ function Entry({ comment, isHighlighted }: { comment: Comment; isHighlighted: bo
     if (isHighlighted) element.current?.scrollIntoView({ block: 'center' });
   }, [isHighlighted]);
   if (!comment.author) return <p className="comment muted">{commentsText.deleted}</p>;
-  const name = comment.author.display_name || commonText.unknownPerson;
+  const name = comment.author.display_name || commentsText.someone;
   return (
     <div ref={element} className="comment" aria-current={isHighlighted || undefined}>
       <div className="row">
@@ -142,7 +142,9 @@ function ThreadView({ first, entries, canComment, highlighted, onSent }: ThreadP
   return (
     <li className="thread">
       {resolver !== undefined && (
-        <p className="notice notice-success small">{commentsText.resolvedBy(resolver)}</p>
+        <p className="notice notice-success small">
+          {commentsText.resolvedBy(resolver || commentsText.someone)}
+        </p>
       )}
       {entries.map((comment) => (
         <Entry key={comment.id} comment={comment} isHighlighted={comment.id === highlighted} />

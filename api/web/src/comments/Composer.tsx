@@ -17,7 +17,7 @@ type Person = Schemas['CommentUser'];
 
 interface Draft {
   text: string;
-  /** The people who were picked. One counts while the text has their name. */
+  /** The people who were picked, which tells namesakes apart. The server resolves other names. */
   people: Person[];
   /** The idempotency key: sending the same draft again after a lost response adds it once. */
   key: string;
@@ -42,9 +42,9 @@ async function send(props: ComposerProps, draft: Draft, isGuest: boolean): Promi
   const text = draft.text.trim();
   if (new Blob([text]).size > TEXT_BYTES_MAX) throw new UserError(commentsText.tooLong);
   const names = draft.people.flatMap(mentionForms);
-  const parts = splitAtMentions(text, names);
+  const parts = splitAtMentions(text, names).map((part) => part.toLowerCase());
   const mentioned = draft.people.filter((person) =>
-    mentionForms(person).some((name) => parts.includes(`@${name}`)),
+    mentionForms(person).some((name) => parts.includes(`@${name.toLowerCase()}`)),
   );
   const mentions = mentioned.map((person) => person.id);
   const written = await unwrap(

@@ -10,7 +10,7 @@ export function splitAtMentions(text: string, names: string[]): string[] {
     .sort((one, other) => other.length - one.length)
     .map((name) => name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
   if (patterns.length === 0) return [text];
-  return text.split(new RegExp(`(@(?:${patterns.join('|')}))(?![\\p{L}\\p{N}@])`, 'u'));
+  return text.split(new RegExp(`(@(?:${patterns.join('|')}))(?![\\p{L}\\p{N}@])`, 'iu'));
 }
 
 /** Returns the forms of a name in a text. An address is suggested without its domain. */

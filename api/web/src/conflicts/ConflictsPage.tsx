@@ -2,14 +2,14 @@ import './conflicts.css';
 
 import { useMutation, useQuery } from '@tanstack/react-query';
 import { CircleCheck, Download } from 'lucide-react';
-import { type ReactNode, useMemo } from 'react';
+import { type ReactNode, useMemo, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 
 import { UnlessWithheld } from '../antivirus/UnlessWithheld';
 import { useName } from '../api/names';
+import { useMe } from '../api/queries';
 import { Button, IconButton } from '../components/Button';
 import { Page } from '../components/Page';
-import { Person } from '../components/Person';
 import { EmptyState, Loaded } from '../components/States';
 import { type Column, Table } from '../components/Table';
 import { Time } from '../components/Time';
@@ -18,23 +18,35 @@ import { Location } from '../files/columns';
 import { FileIcon } from '../files/FileIcon';
 import { isFile, modifiedAt } from '../files/items';
 import { downloadContent } from '../files/operations';
-import { contentUrl } from '../files/paths';
-import { conflictsText, filesText, shellText } from '../messages';
+import { contentUrl, itemUrl } from '../files/paths';
+import { permissionsQuery } from '../files/queries';
+import { commonText, conflictsText, filesText, shellText } from '../messages';
 import { useText } from '../preview/text';
 import { Viewer } from '../preview/Viewer';
 import { viewerFor } from '../preview/viewers';
 import { alignLines, type Line } from './compare';
 import {
   type Conflict,
+  fetchConflict,
   fetchConflicts,
+  needsDecision,
   otherContentUrl,
   type Resolution,
   resolve,
 } from './conflicts';
+import { MergeConflict } from './MergeConflict';
 
 function useConflictName({ item, resource_id: id }: Conflict): string {
   const looked = useName(item ? null : id);
   return item?.name ?? looked ?? conflictsText.deletedItem;
+}
+
+/** A guest does not get every name. */
+function Author({ id }: { id: string }) {
+  const isMe = useMe().id === id;
+  const name = useName(isMe ? null : id);
+  if (isMe) return commonText.you;
+  return name === null ? conflictsText.someone : name;
 }
 
 function TextComparison({
@@ -89,19 +101,26 @@ function Comparison({ conflict }: { conflict: Conflict }) {
   const name = useConflictName(conflict);
   const left = isFile(item) ? contentUrl(item.id, item.version) : undefined;
   const right = otherContentUrl(conflict);
+  const [isMerging, setMerging] = useState(false);
+  const resource = { type: conflict.resource_type, id: conflict.resource_id };
+  const may = useQuery({ ...permissionsQuery(resource), enabled: !!item }).data;
+  const mayDecide = may?.can_write !== false;
+  const finish = (nextId?: string) => {
+    toast(nextId ? conflictsText.changedAgain : conflictsText.resolved);
+    navigate(nextId ? `/conflicts/${nextId}` : '/conflicts');
+  };
   const choose = useMutation({
     mutationFn: (resolution: Resolution) => resolve(conflict, resolution),
     onError: toastError,
-    onSuccess() {
-      toast(conflictsText.resolved);
-      navigate('/conflicts');
-    },
+    onSuccess: () => finish(),
   });
-  const button = (resolution: Resolution, label: string) => (
-    <Button busy={choose.isPending} onClick={() => choose.mutate(resolution)}>
-      {label}
-    </Button>
-  );
+  const button = (resolution: Resolution, label: string) =>
+    mayDecide && (
+      <Button busy={choose.isPending} onClick={() => choose.mutate(resolution)}>
+        {label}
+      </Button>
+    );
+  const fileOf = (url: string) => (copy && url === right ? copy.id : conflict.resource_id);
   const side = (title: string, url: string | undefined, who: ReactNode, choice: ReactNode) => (
     <div className="card row wrap">
       <div className="conflict-who">
@@ -112,7 +131,7 @@ function Comparison({ conflict }: { conflict: Conflict }) {
         <IconButton
           icon={Download}
           label={conflictsText.download(title)}
-          onClick={() => downloadContent(conflict.resource_id, url)}
+          onClick={() => downloadContent(fileOf(url), url)}
         />
       )}
       {choice}
@@ -121,8 +140,8 @@ function Comparison({ conflict }: { conflict: Conflict }) {
   const view = (url: string | undefined, title: string) => (
     <div className="viewer" role="region" aria-label={title} tabIndex={0}>
       {url ? (
-        <UnlessWithheld fileId={conflict.resource_id} url={url}>
-          <Viewer name={name} url={url} />
+        <UnlessWithheld fileId={fileOf(url)} url={url}>
+          <Viewer key={url} name={name} url={url} />
         </UnlessWithheld>
       ) : (
         <p className="state muted">{conflictsText.noContent}</p>
@@ -140,8 +159,28 @@ function Comparison({ conflict }: { conflict: Conflict }) {
     <Page
       title={name}
       description={conflictsText.causes[conflict.conflict_type]}
-      actions={!copy && right && button('KEEP_BOTH', conflictsText.keepBoth)}
+      actions={
+        right && (
+          <>
+            {isText && left && conflict.base_version_id && mayDecide && (
+              <Button variant="primary" onClick={() => setMerging(true)}>
+                {conflictsText.merge}
+              </Button>
+            )}
+            {button('KEEP_BOTH', conflictsText.keepBoth)}
+          </>
+        )
+      }
     >
+      {isMerging && isFile(item) && right && (
+        <MergeConflict
+          conflict={conflict}
+          file={item}
+          otherUrl={right}
+          onMerged={finish}
+          onClose={() => setMerging(false)}
+        />
+      )}
       <p className="notice small">
         {copy ? conflictsText.copyHint(copy.name) : conflictsText.openHint}
       </p>
@@ -151,7 +190,7 @@ function Comparison({ conflict }: { conflict: Conflict }) {
           left,
           isFile(item) && (
             <>
-              <Person id={item.modified_by} /> · <Time value={modifiedAt(item)} />
+              <Author id={item.modified_by} /> · <Time value={modifiedAt(item)} />
             </>
           ),
           button('SERVER_WINS', conflictsText.keepCurrent),
@@ -160,7 +199,7 @@ function Comparison({ conflict }: { conflict: Conflict }) {
           conflictsText.other,
           right,
           <>
-            <Person id={conflict.user_id} /> ·{' '}
+            <Author id={conflict.user_id} /> ·{' '}
             <Time value={copy ? modifiedAt(copy) : conflict.created_at} />
           </>,
           (!copy || isFile(item)) && button('CLIENT_WINS', conflictsText.useOther),
@@ -208,10 +247,41 @@ const COLUMNS: Column<Conflict>[] = [
   },
 ];
 
-export default function ConflictsPage({ params }: { params: { id?: string } }) {
+/** A notice or a colleague's decision can lead to a conflict that has ended. */
+function Finished({ conflict }: { conflict: Conflict }) {
+  const { item } = conflict;
+  return (
+    <Page title={useConflictName(conflict)}>
+      <EmptyState icon={CircleCheck} title={conflictsText.resolved}>
+        {isFile(item) && (
+          <Link className="button button-secondary" href={`${itemUrl('file', item.id)}?versions`}>
+            {filesText.versions}
+          </Link>
+        )}
+      </EmptyState>
+    </Page>
+  );
+}
+
+function OneConflict({ id }: { id: string }) {
+  const query = useQuery({ queryKey: ['files', 'conflict', id], queryFn: () => fetchConflict(id) });
+  const conflict = query.data;
+  if (conflict) {
+    return needsDecision(conflict) ? (
+      <Comparison conflict={conflict} />
+    ) : (
+      <Finished conflict={conflict} />
+    );
+  }
+  return (
+    <Page title={shellText.conflicts}>
+      <Loaded query={query}>{() => null}</Loaded>
+    </Page>
+  );
+}
+
+function ConflictList() {
   const conflicts = useQuery({ queryKey: ['files', 'conflicts'], queryFn: fetchConflicts });
-  const chosen = conflicts.data?.find(({ id }) => id === params.id);
-  if (chosen) return <Comparison key={chosen.id} conflict={chosen} />;
   return (
     <Page title={shellText.conflicts}>
       <Loaded query={conflicts}>
@@ -234,4 +304,8 @@ export default function ConflictsPage({ params }: { params: { id?: string } }) {
       </Loaded>
     </Page>
   );
+}
+
+export default function ConflictsPage({ params: { id } }: { params: { id?: string } }) {
+  return id ? <OneConflict key={id} id={id} /> : <ConflictList />;
 }

@@ -35,12 +35,15 @@ async function findItem(conflict: Schemas['Conflict']): Promise<Item | undefined
   return (await canRead({ type, id })) ? fetchItem(type, id).catch(() => undefined) : undefined;
 }
 
-/** Returns the open conflicts, and those among the newest 100 whose copy still exists. */
-export async function fetchConflicts(): Promise<Conflict[]> {
-  const list = (query: object) => api.GET('/api/v1/sync/conflicts', { params: { query } });
-  const open = await fetchAll(list, (page) => page.conflicts);
-  const recent = (await unwrap(list({ include_resolved: true, limit: 100 }))).conflicts;
-  const kept = recent.filter(({ resolution }) => resolution === 'KEEP_BOTH');
+/** Whether the server kept both sides as the conflict arose, so that no user has decided yet. */
+function isKeptUndecided({ resolution, created_at, resolved_at }: Schemas['Conflict']): boolean {
+  return resolution === 'KEEP_BOTH' && resolved_at === created_at;
+}
+
+export const needsDecision = ({ status, copy }: Conflict): boolean => status === 'open' || !!copy;
+
+/** Finds the items and copies of conflicts. Each folder is listed once. */
+function locateAll(conflicts: Schemas['Conflict'][]): Promise<Conflict[]> {
   const folders = new Map<string, Promise<Item[]>>();
   const siblingsOf = (item: Item) => {
     const place = parentOf(item);
@@ -52,17 +55,28 @@ export async function fetchConflicts(): Promise<Conflict[]> {
     folders.set(place.shareId + place.folderId, siblings);
     return siblings;
   };
-  const locate = async (conflict: Schemas['Conflict']): Promise<Conflict[]> => {
+  const locate = async (conflict: Schemas['Conflict']): Promise<Conflict> => {
     const item = await findItem(conflict);
-    if (conflict.status === 'open') return [{ ...conflict, item }];
-    const copy =
-      item &&
-      (await siblingsOf(item))
-        .filter(isFile)
-        .find(({ name }) => isCopyName(name, item.name, conflict.created_at));
-    return copy ? [{ ...conflict, item, copy }] : [];
+    if (!item || !isKeptUndecided(conflict)) return { ...conflict, item };
+    const copy = (await siblingsOf(item))
+      .filter(isFile)
+      .find(({ name }) => isCopyName(name, item.name, conflict.created_at));
+    return { ...conflict, item, copy };
   };
-  return (await Promise.all([...open, ...kept].map(locate))).flat();
+  return Promise.all(conflicts.map(locate));
+}
+
+/** Returns the open conflicts, and those among the newest 100 whose copy awaits a decision. */
+export async function fetchConflicts(): Promise<Conflict[]> {
+  const list = (query: object) => api.GET('/api/v1/sync/conflicts', { params: { query } });
+  const open = await fetchAll(list, (page) => page.conflicts);
+  const recent = (await unwrap(list({ include_resolved: true, limit: 100 }))).conflicts;
+  return (await locateAll([...open, ...recent.filter(isKeptUndecided)])).filter(needsDecision);
+}
+
+export async function fetchConflict(id: string): Promise<Conflict> {
+  const found = await unwrap(api.GET('/api/v1/sync/conflicts/{id}', { params: { path: { id } } }));
+  return (await locateAll([found]))[0] ?? found;
 }
 
 /** The address of the content that did not become the current version, if there is one. */
@@ -101,7 +115,11 @@ async function adoptCopy(file: FileItem, copy: FileItem): Promise<void> {
 }
 
 export async function resolve({ id, item, copy }: Conflict, resolution: Resolution): Promise<void> {
-  if (copy) {
+  if (copy && resolution === 'KEEP_BOTH') {
+    // Without the mark it is an ordinary file, for the desktop app and the command line too.
+    const body = { name: copy.name.replaceAll(' (conflict of ', ' (') };
+    await api.PATCH('/api/v1/files/{id}', { params: { path: { id: copy.id } }, body });
+  } else if (copy) {
     if (resolution === 'CLIENT_WINS' && isFile(item)) await adoptCopy(item, copy);
     await api.DELETE('/api/v1/files/{id}', { params: { path: { id: copy.id } } });
   } else {
@@ -109,5 +127,6 @@ export async function resolve({ id, item, copy }: Conflict, resolution: Resoluti
       params: { path: { id }, query: { resolution } },
     });
   }
-  void refreshFiles();
+  // The list that follows must not show the conflict again.
+  await refreshFiles();
 }

@@ -8,6 +8,8 @@ import {
   CheckCheck,
   CircleSlash,
   FileWarning,
+  GitCompareArrows,
+  Handshake,
   History,
   KeyRound,
   Link2Off,
@@ -26,7 +28,7 @@ import { Button, IconButton } from '../components/Button';
 import { EmptyState, ErrorState, Loading } from '../components/States';
 import { Time } from '../components/Time';
 import { itemUrl } from '../files/paths';
-import { formatDateTime } from '../format';
+import { formatDateTime, formatNumber } from '../format';
 import { runAction } from '../forms/Forms';
 import { commonText, linkActionsText, noticesText as text, withheldText } from '../messages';
 
@@ -56,13 +58,18 @@ function describe(notice: Notice): string {
   const [who, name] = [author_name ?? text.someone, resource_name ?? ''];
   if (notice.infected) return name ? withheldText.notice(name) : withheldText.noticeUnnamed;
   if (notice.kept_back) return text.keptBack(name);
+  if (notice.conflict_id) return author_name ? text.conflictWith(who, name) : text.conflict(name);
+  if (notice.handover) return text.handedOver(who);
   if (notice.is_link_disabled) return text.linkDisabled(name);
   if (notice.has_unchecked_files) return text.uncheckedFiles(name);
   // A personal share has the name of its owner.
   if (type === 'shared' && notice.resource_type === 'share' && name === who)
     return text.sharedPersonal(who);
   if (type === 'undelivered') return text.undelivered(notice.address ?? '', name);
-  if (type === 'access_declined') return text.accessDeclined;
+  if (type === 'access_declined') {
+    if (name) return text.declinedNamed(name);
+    return notice.resource_type === 'file' ? text.declinedFile : text.declinedFolder;
+  }
   if (type === 'access_requested') return text.accessRequested(who, name);
   return type === 'changed' ? text.changed(name) : text[type](who, name);
 }
@@ -116,6 +123,34 @@ function KeptBack({ notice, onOpen }: { notice: Notice; onOpen: () => void }) {
   );
 }
 
+/** Says how much the user has taken over, and lists the team folders. */
+function Handover({ notice, onOpen }: { notice: Notice; onOpen: () => void }) {
+  const counts = (['shares', 'folders', 'files', 'links'] as const).flatMap((kind) => {
+    const count = notice.handover?.[kind];
+    return count ? text.handedOverCounts[kind](formatNumber(count)) : [];
+  });
+  return (
+    <>
+      <p>{counts.join(' · ')}</p>
+      {notice.changes.length > 0 && (
+        <ul className="plain-list inbox-changes">
+          {notice.changes.map(({ resource_id: id, name, is_available }) => (
+            <li key={id}>
+              {is_available ? (
+                <Link href={itemUrl('share', id)} onClick={onOpen}>
+                  {name}
+                </Link>
+              ) : (
+                name
+              )}
+            </li>
+          ))}
+        </ul>
+      )}
+    </>
+  );
+}
+
 interface InboxProps {
   /** Called when the user follows a link. */
   onOpen?: () => void;
@@ -124,15 +159,26 @@ interface InboxProps {
 function iconOf(notice: Notice) {
   const { infected, kept_back, notice_type } = notice;
   if (infected) return ShieldX;
+  if (notice.conflict_id) return GitCompareArrows;
+  if (notice.handover) return Handshake;
   if (notice.is_link_disabled) return Link2Off;
   if (notice.has_unchecked_files) return FileWarning;
   return kept_back ? FileWarning : ICONS[knownOr(ICONS, notice_type, 'changed')];
 }
 
 function Body({ notice, onOpen }: { notice: Notice; onOpen: () => void }) {
-  const { infected } = notice;
+  const { infected, request } = notice;
   if (infected) return <p>{withheldText.noticeDetail(infected.version, infected.signature)}</p>;
   if (notice.kept_back) return <KeptBack notice={notice} onOpen={onOpen} />;
+  if (notice.handover) return <Handover notice={notice} onOpen={onOpen} />;
+  if (notice.conflict_id) return notice.has_more_changes && <p>{text.moreConflicts}</p>;
+  if (request)
+    return (
+      <>
+        <p>{text.askedOn(formatDateTime(request.requested_at))}</p>
+        {request.message && <blockquote dir="auto">{request.message}</blockquote>}
+      </>
+    );
   return (
     <>
       {notice.message && <blockquote dir="auto">{notice.message}</blockquote>}

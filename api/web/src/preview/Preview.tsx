@@ -5,15 +5,17 @@ import {
   ChevronRight,
   Download,
   Ellipsis,
+  EyeOff,
   History,
   Info,
   MessageSquare,
   Pencil,
+  Trash2,
   UserPlus,
   X,
 } from 'lucide-react';
 import { type KeyboardEvent, lazy, Suspense, useEffect, useRef, useState } from 'react';
-import { useSearchParams } from 'wouter';
+import { Link, useSearchParams } from 'wouter';
 
 import { UnlessWithheld } from '../antivirus/UnlessWithheld';
 import { useMe } from '../api/queries';
@@ -21,7 +23,7 @@ import { commentsQuery } from '../comments/queries';
 import { Button, IconButton } from '../components/Button';
 import { Menu, type MenuAction } from '../components/Menu';
 import { usePhone } from '../components/phone';
-import { Loaded } from '../components/States';
+import { EmptyState, Loaded } from '../components/States';
 import { useEditorAction } from '../files/editor';
 import { FileIcon } from '../files/FileIcon';
 import { type FileItem, isFile } from '../files/items';
@@ -39,10 +41,12 @@ import {
   editorText,
   filesText,
   previewText,
+  viewerText,
 } from '../messages';
 import { useSetParams } from '../shell/params';
 import { useStore } from '../store';
 import { editedFile } from './editor/EditorHost';
+import { whyGone } from './gone';
 import { PhotoGestures } from './Photo';
 import { textQuery } from './text';
 import { Viewer } from './Viewer';
@@ -168,6 +172,20 @@ function Actions({ file, version, side, onSide }: ActionsProps) {
   );
 }
 
+function Gone({ cause }: { cause: keyof typeof viewerText.gone }) {
+  return (
+    <div className="state-error" role="alert">
+      <EmptyState icon={cause === 'trashed' ? Trash2 : EyeOff} title={viewerText.gone[cause]}>
+        {cause === 'trashed' && (
+          <Link className="button button-secondary" href="/trash">
+            {viewerText.openTrash}
+          </Link>
+        )}
+      </EmptyState>
+    </div>
+  );
+}
+
 interface PreviewProps {
   id: string;
   /** The files that the arrows step through. */
@@ -179,10 +197,12 @@ function PreviewDialog({ id, siblings }: PreviewProps) {
   const setParams = useSetParams();
   const body = useRef<HTMLDivElement>(null);
   const query = useQuery(itemQuery('file', id));
-  const file = isFile(query.data) ? query.data : undefined;
+  // A query keeps its data when a later request fails.
+  const gone = whyGone(query.error);
+  const file = isFile(query.data) && !gone ? query.data : undefined;
   const version = Number(params.get('version')) || undefined;
   const at = siblings.findIndex((sibling) => sibling.id === id);
-  const name = file?.name ?? siblings[at]?.name ?? filesText.preview;
+  const name = query.data?.name ?? siblings[at]?.name ?? filesText.preview;
   const comment = params.get('comment') ?? undefined;
   const side = params.get('side') ?? (comment ? 'comments' : '');
   const setSide = (tab: string) => setParams({ side: tab, comment: '' }, { replace: true });
@@ -215,7 +235,7 @@ function PreviewDialog({ id, siblings }: PreviewProps) {
       <Dialog.Portal>
         <Dialog.Popup
           className="preview"
-          data-photo={(kindOf(name) === 'image' && !side) || undefined}
+          data-photo={(kindOf(name) === 'image' && !side && !gone) || undefined}
           data-bare={isBare || undefined}
           aria-modal
           initialFocus={body}
@@ -242,22 +262,26 @@ function PreviewDialog({ id, siblings }: PreviewProps) {
               aria-label={filesText.preview}
               tabIndex={0}
             >
-              <Loaded query={query}>
-                {() => (
-                  <UnlessWithheld fileId={id} url={url}>
-                    <PhotoGestures value={gestures}>
-                      <Viewer
-                        key={url}
-                        name={name}
-                        url={url}
-                        file={file}
-                        isOldVersion={!!version}
-                        hit={version ? undefined : siblings[at]?.hit}
-                      />
-                    </PhotoGestures>
-                  </UnlessWithheld>
-                )}
-              </Loaded>
+              {gone ? (
+                <Gone cause={gone} />
+              ) : (
+                <Loaded query={query}>
+                  {() => (
+                    <UnlessWithheld fileId={id} url={url}>
+                      <PhotoGestures value={gestures}>
+                        <Viewer
+                          key={url}
+                          name={name}
+                          url={url}
+                          file={file}
+                          isOldVersion={!!version}
+                          hit={version ? undefined : siblings[at]?.hit}
+                        />
+                      </PhotoGestures>
+                    </UnlessWithheld>
+                  )}
+                </Loaded>
+              )}
             </div>
             <Suspense>
               {side && file && (

@@ -32,7 +32,10 @@ const RENDERED = (
   'heic heif hif epub xps pages numbers one'
 ).split(' ');
 
-/** Whether the server renders the content at `url`. It does so only for versions of files. */
+/** Whether the server renders the content at `url`. It does for versions and for conflicts. */
 export function hasRendition(name: string, url: string): boolean {
-  return RENDERED.includes(extensionOf(name)) && url.startsWith(`${BASE}/api/v1/files/`);
+  const isOnServer = ['files', 'sync/conflicts'].some((route) =>
+    url.startsWith(`${BASE}/api/v1/${route}/`),
+  );
+  return isOnServer && RENDERED.includes(extensionOf(name));
 }

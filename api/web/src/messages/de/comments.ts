@@ -25,11 +25,14 @@ export const commentsText = {
   copyLink: 'Link kopieren',
   linkCopied: 'Der Link wurde kopiert.',
   suggestions: 'Personen zum Erwähnen',
-  notNotified: (names: string) =>
-    `Nicht erwähnt: ${names}. Die Person kann diese Unterhaltung nicht sehen.`,
   notNotifiedByGuest: (names: string) =>
     `Nicht erwähnt: ${names}. Die Person kann diese Unterhaltung nicht sehen, oder ` +
     'sie kommt weder bei der Datei noch in den Kommentaren vor.',
   missing: 'Der Kommentar, zu dem dieser Link führt, wurde gelöscht.',
   tooLong: 'Der Kommentar ist zu lang. Teilen Sie ihn auf.',
+  someone: 'Jemand',
+  notNotified: (names: string) =>
+    `Nicht erwähnt: ${names}. Die Person kann diese Unterhaltung nicht sehen, oder das ` +
+    'ist nicht der volle Name genau einer Person. Tippen Sie @ und wählen Sie eine ' +
+    'Person.',
 };

@@ -22,11 +22,31 @@ export const conflictsText = {
   truncated: 'Nur der Anfang dieser Dateien wird verglichen.',
   download: (side: string) => `Herunterladen: ${side}`,
   openHint: 'Der nicht gewählte Inhalt bleibt im Versionsverlauf.',
-  copyHint: (name: string) =>
-    `Die abweichende Änderung wurde als „${name}“ gespeichert. Wählen Sie eine Seite, ` +
-    'kommt diese Kopie in den Papierkorb. Um beide zu behalten, benennen Sie die Kopie um.',
   keepCurrent: 'Aktuelle behalten',
   useOther: 'Änderung übernehmen',
   keepBoth: 'Beide behalten',
   resolved: 'Der Konflikt ist gelöst.',
+  someone: 'Jemand',
+  copyHint: (name: string) =>
+    `Die abweichende Änderung wurde als „${name}“ gespeichert. Wenn Sie eine Seite wählen ` +
+    'oder zusammenführen, kommt diese Kopie in den Papierkorb.',
+  merge: 'Zusammenführen…',
+  mergeTitle: 'Beide Änderungen zusammenführen',
+  mergeClean:
+    'Die Änderungen betreffen verschiedene Zeilen. Prüfen Sie das Ergebnis vor dem Speichern.',
+  mergeChoose:
+    'Einige Änderungen überschneiden sich. Wählen Sie an jeder dieser Stellen, was ' +
+    'bleiben soll.',
+  mergedText: 'Zusammengeführter Text',
+  saveMerged: 'Zusammengeführten Text speichern',
+  overlap: 'Beide haben diese Stelle geändert',
+  bothInTurn: 'Beide, nacheinander',
+  linesRemoved: 'Die Zeilen wurden entfernt.',
+  unchangedLines: (count: number) => `${count} unveränderte Zeilen`,
+  noBase:
+    'Die Version, von der beide Seiten ausgingen, ist nicht verfügbar. Wählen Sie daher ' +
+    'eine Seite oder behalten Sie beide.',
+  changedAgain:
+    'Die Datei wurde erneut geändert. Vergleichen Sie den zusammengeführten Text mit der ' +
+    'neuesten Version.',
 };

@@ -16,7 +16,6 @@ export const noticesText = {
   someone: 'Jemand',
   shared: (who: string, name: string) => `${who} hat „${name}“ mit Ihnen geteilt`,
   accessRequested: (who: string, name: string) => `${who} bittet um Zugriff auf „${name}“`,
-  accessDeclined: 'Ihre Zugriffsanfrage wurde abgelehnt',
   mentioned: (who: string, name: string) => `${who} hat Sie bei „${name}“ erwähnt`,
   replied: (who: string, name: string) => `${who} hat bei „${name}“ geantwortet`,
   sharedPersonal: (who: string) => `${who} hat die eigenen Dateien mit Ihnen geteilt`,
@@ -55,7 +54,6 @@ export const noticesText = {
     'Alle Benachrichtigungen erscheinen unter der Glocke. Wählen Sie, ' +
     'welche auch per E-Mail kommen.',
   noMail: 'Dieser Server sendet keine E-Mails. Benachrichtigungen erscheinen unter der Glocke.',
-  mailShares: 'Etwas wird mit mir geteilt',
   mailRequests: 'Zugriffsanfragen',
   mailMentions: 'Ein Kommentar erwähnt mich',
   mailReplies: 'Antworten auf Kommentare',
@@ -66,4 +64,20 @@ export const noticesText = {
   hourly: 'Stündlich',
   daily: 'Täglich',
   weekly: 'Wöchentlich',
+  declinedNamed: (name: string) => `Ihre Zugriffsanfrage für „${name}“ wurde abgelehnt`,
+  declinedFile: 'Ihre Zugriffsanfrage für eine Datei wurde abgelehnt',
+  declinedFolder: 'Ihre Zugriffsanfrage für einen Ordner wurde abgelehnt',
+  askedOn: (time: string) => `Sie haben am ${time} angefragt.`,
+  conflict: (name: string) => `Es gibt widersprüchliche Änderungen an „${name}“`,
+  conflictWith: (who: string, name: string) =>
+    `Ihre Änderung an „${name}“ steht im Konflikt mit einer von ${who}`,
+  moreConflicts: 'Weitere Elemente haben Konflikte.',
+  handedOver: (who: string) => `Ihnen gehört jetzt, was ${who} gehörte`,
+  handedOverCounts: {
+    shares: (count: string) => `Teamordner: ${count}`,
+    folders: (count: string) => `Ordner: ${count}`,
+    files: (count: string) => `Dateien: ${count}`,
+    links: (count: string) => `Links: ${count}`,
+  },
+  mailShares: 'Geteilte Elemente, Konflikte und andere Meldungen zu meinen Dateien',
 };

@@ -33,6 +33,11 @@ export const viewerText = {
     'herunter, oder bitten Sie einen Administrator, das Programm zu installieren.',
   brokenLink: 'Das verlinkte Element existiert nicht, oder Sie haben keinen Zugriff darauf.',
   footnotes: 'Fußnoten',
+  gone: {
+    trashed: 'Diese Datei wurde in den Papierkorb verschoben.',
+    unavailable: 'Diese Datei wurde gelöscht, oder Sie haben keinen Zugriff mehr darauf.',
+  },
+  openTrash: 'Papierkorb öffnen',
 };
 
 export const editorText = {
@@ -81,4 +86,14 @@ export const editorText = {
   quote: 'Zitat',
   code: 'Code',
   link: 'Link',
+  outdated: 'Veraltet',
+  inConflict: 'Im Konflikt',
+  newer: 'Eine neuere Version dieser Datei wurde gespeichert.',
+  newerBy: (name: string) => `${name} hat eine neuere Version dieser Datei gespeichert.`,
+  loadNewer: 'Neue Version laden',
+  rival: 'Eine andere Änderung steht im Konflikt mit dieser Version.',
+  rivalBy: (name: string) => `Eine Änderung von ${name} steht im Konflikt mit dieser Version.`,
+  yourText: 'Ihr Text',
+  lockedHint: 'Sie können erst speichern, wenn die Sperre endet.',
+  openHint: 'Wenn Sie beide speichern, müssen die Änderungen zusammengeführt werden.',
 };

@@ -23,10 +23,13 @@ export const commentsText = {
   copyLink: 'Copy link',
   linkCopied: 'The link was copied.',
   suggestions: 'People to mention',
-  notNotified: (names: string) => `Not mentioned: ${names}. They cannot see this file or thread.`,
   notNotifiedByGuest: (names: string) =>
     `Not mentioned: ${names}. They cannot see this file or thread, or ` +
     'they do not appear on the file or in its comments.',
   missing: 'The comment that this link leads to was deleted.',
   tooLong: 'The comment is too long. Split it into several.',
+  someone: 'Someone',
+  notNotified: (names: string) =>
+    `Not mentioned: ${names}. They cannot see this file or thread, or that is not the ` +
+    'full name of one person. Type @ and pick a person.',
 };

@@ -21,10 +21,26 @@ export const conflictsText = {
   truncated: 'Only the start of these files is compared.',
   download: (side: string) => `Download: ${side}`,
   openHint: 'Content that you do not choose stays in the version history.',
-  copyHint: (name: string) =>
-    `The conflicting change was saved as “${name}”. Choosing a side moves that copy to the trash. To keep both, rename the copy.`,
   keepCurrent: 'Keep current',
   useOther: 'Use this change',
   keepBoth: 'Keep both',
   resolved: 'The conflict is resolved.',
+  someone: 'Someone',
+  copyHint: (name: string) =>
+    `The conflicting change was saved as “${name}”. Choosing one side or merging moves ` +
+    'that copy to the trash.',
+  merge: 'Merge…',
+  mergeTitle: 'Merge both changes',
+  mergeClean: 'The changes are in different lines. Check the result before you save it.',
+  mergeChoose: 'Some changes overlap. Choose what to keep in each of those places.',
+  mergedText: 'Merged text',
+  saveMerged: 'Save merged text',
+  overlap: 'Both changed this part',
+  bothInTurn: 'Both, one after the other',
+  linesRemoved: 'The lines were removed.',
+  unchangedLines: (count: number) => `${count} unchanged lines`,
+  noBase:
+    'The version that both sides started from is not available, so they cannot be merged. ' +
+    'Choose one side, or keep both.',
+  changedAgain: 'The file has changed again. Compare the merged text with its newest version.',
 };

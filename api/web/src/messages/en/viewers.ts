@@ -31,6 +31,11 @@ export const viewerText = {
     'administrator to install the program.',
   brokenLink: 'The linked item does not exist, or you do not have access to it.',
   footnotes: 'Footnotes',
+  gone: {
+    trashed: 'This file was moved to the trash.',
+    unavailable: 'This file was deleted, or you no longer have access to it.',
+  },
+  openTrash: 'Open the trash',
 };
 
 export const editorText = {
@@ -75,4 +80,14 @@ export const editorText = {
   quote: 'Quote',
   code: 'Code',
   link: 'Link',
+  outdated: 'Out of date',
+  inConflict: 'In conflict',
+  newer: 'A newer version of this file was saved.',
+  newerBy: (name: string) => `${name} saved a newer version of this file.`,
+  loadNewer: 'Load the new version',
+  rival: 'Another change conflicts with this version.',
+  rivalBy: (name: string) => `A change by ${name} conflicts with this version.`,
+  yourText: 'Your text',
+  lockedHint: 'You cannot save until the lock ends.',
+  openHint: 'If you both save, the changes have to be merged.',
 };

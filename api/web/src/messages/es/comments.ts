@@ -24,10 +24,13 @@ export const commentsText = {
   copyLink: 'Copiar enlace',
   linkCopied: 'Se ha copiado el enlace.',
   suggestions: 'Personas que mencionar',
-  notNotified: (names: string) => `Sin mencionar: ${names}. La persona no puede ver este hilo.`,
   notNotifiedByGuest: (names: string) =>
     `Sin mencionar: ${names}. La persona no puede ver este hilo, o ` +
     'no aparece en el archivo ni en sus comentarios.',
   missing: 'El comentario al que lleva este enlace se ha eliminado.',
   tooLong: 'El comentario es demasiado largo. Divídalo en varios.',
+  someone: 'Alguien',
+  notNotified: (names: string) =>
+    `Sin mencionar: ${names}. La persona no puede ver este hilo, o no es el nombre ` +
+    'completo de una sola persona. Escribe @ y elige a alguien.',
 };

@@ -22,11 +22,27 @@ export const conflictsText = {
   truncated: 'Solo se compara el inicio de estos archivos.',
   download: (side: string) => `Descargar: ${side}`,
   openHint: 'El contenido que no elijas queda en el historial de versiones.',
-  copyHint: (name: string) =>
-    `El cambio en conflicto se guardó como «${name}». Al elegir una versión, esa copia va ` +
-    'a la papelera. Para conservar ambas, renombra la copia.',
   keepCurrent: 'Conservar actual',
   useOther: 'Usar este cambio',
   keepBoth: 'Conservar ambos',
   resolved: 'Conflicto resuelto.',
+  someone: 'Alguien',
+  copyHint: (name: string) =>
+    `El cambio en conflicto se guardó como «${name}». Al elegir una versión o combinar, ` +
+    'esa copia va a la papelera.',
+  merge: 'Combinar…',
+  mergeTitle: 'Combinar ambos cambios',
+  mergeClean: 'Los cambios están en líneas distintas. Revisa el resultado antes de guardarlo.',
+  mergeChoose: 'Algunos cambios se solapan. Elige qué conservar en cada uno de esos lugares.',
+  mergedText: 'Texto combinado',
+  saveMerged: 'Guardar el texto combinado',
+  overlap: 'Ambos cambiaron esta parte',
+  bothInTurn: 'Ambos, uno tras otro',
+  linesRemoved: 'Se quitaron las líneas.',
+  unchangedLines: (count: number) => `${count} líneas sin cambios`,
+  noBase:
+    'La versión de la que partieron ambos lados no está disponible, así que no se pueden ' +
+    'combinar. Elige uno o conserva ambos.',
+  changedAgain:
+    'El archivo ha vuelto a cambiar. Compara el texto combinado con su versión más reciente.',
 };

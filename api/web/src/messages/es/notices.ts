@@ -16,7 +16,6 @@ export const noticesText = {
   someone: 'Alguien',
   shared: (who: string, name: string) => `${who} ha compartido «${name}» contigo`,
   accessRequested: (who: string, name: string) => `${who} solicita acceso a «${name}»`,
-  accessDeclined: 'Se ha rechazado tu solicitud de acceso',
   mentioned: (who: string, name: string) => `${who} te ha mencionado en «${name}»`,
   replied: (who: string, name: string) => `${who} ha respondido en «${name}»`,
   sharedPersonal: (who: string) => `${who} ha compartido sus archivos personales contigo`,
@@ -54,7 +53,6 @@ export const noticesText = {
   settingsHint:
     'Todas las notificaciones están en la campana. Elige cuáles llegan también por correo.',
   noMail: 'Este servidor no envía correo. Las notificaciones están en la campana.',
-  mailShares: 'Se comparte algo conmigo',
   mailRequests: 'Solicitudes de acceso',
   mailMentions: 'Un comentario me menciona',
   mailReplies: 'Respuestas a comentarios',
@@ -65,4 +63,20 @@ export const noticesText = {
   hourly: 'Cada hora',
   daily: 'Cada día',
   weekly: 'Cada semana',
+  declinedNamed: (name: string) => `Se ha rechazado tu solicitud de acceso a «${name}»`,
+  declinedFile: 'Se ha rechazado tu solicitud de acceso a un archivo',
+  declinedFolder: 'Se ha rechazado tu solicitud de acceso a una carpeta',
+  askedOn: (time: string) => `Lo solicitaste el ${time}.`,
+  conflict: (name: string) => `Hay cambios en conflicto en «${name}»`,
+  conflictWith: (who: string, name: string) =>
+    `Tu cambio en «${name}» está en conflicto con uno de ${who}`,
+  moreConflicts: 'Hay más elementos con conflictos.',
+  handedOver: (who: string) => `Ahora es tuyo lo que pertenecía a ${who}`,
+  handedOverCounts: {
+    shares: (count: string) => `Carpetas de equipo: ${count}`,
+    folders: (count: string) => `Carpetas: ${count}`,
+    files: (count: string) => `Archivos: ${count}`,
+    links: (count: string) => `Enlaces: ${count}`,
+  },
+  mailShares: 'Elementos compartidos, conflictos y otros avisos sobre mis archivos',
 };

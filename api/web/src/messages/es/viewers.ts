@@ -32,6 +32,11 @@ export const viewerText = {
     'pide a un administrador que instale el programa.',
   brokenLink: 'El elemento enlazado no existe o no tienes acceso a él.',
   footnotes: 'Notas al pie',
+  gone: {
+    trashed: 'Este archivo se ha movido a la papelera.',
+    unavailable: 'Este archivo se ha eliminado o ya no tienes acceso a él.',
+  },
+  openTrash: 'Abrir la papelera',
 };
 
 export const editorText = {
@@ -76,4 +81,14 @@ export const editorText = {
   quote: 'Cita',
   code: 'Código',
   link: 'Enlace',
+  outdated: 'Desactualizado',
+  inConflict: 'En conflicto',
+  newer: 'Se ha guardado una versión más reciente de este archivo.',
+  newerBy: (name: string) => `${name} ha guardado una versión más reciente de este archivo.`,
+  loadNewer: 'Cargar la nueva versión',
+  rival: 'Otro cambio está en conflicto con esta versión.',
+  rivalBy: (name: string) => `Un cambio de ${name} está en conflicto con esta versión.`,
+  yourText: 'Tu texto',
+  lockedHint: 'No podrás guardar hasta que termine el bloqueo.',
+  openHint: 'Si ambos guardáis, habrá que combinar los cambios.',
 };

@@ -24,11 +24,13 @@ export const commentsText = {
   copyLink: 'Copier le lien',
   linkCopied: 'Le lien a été copié.',
   suggestions: 'Personnes à mentionner',
-  notNotified: (names: string) =>
-    `Mention impossible\u00a0: ${names}. La personne n’a pas accès à ce fil.`,
   notNotifiedByGuest: (names: string) =>
     `Mention impossible\u00a0: ${names}. La personne n’a pas accès à ce fil, ou ` +
     'elle ne figure ni sur le fichier ni dans ses commentaires.',
   missing: 'Le commentaire vers lequel mène ce lien a été supprimé.',
   tooLong: 'Le commentaire est trop long. Divisez-le en plusieurs.',
+  someone: 'Quelqu’un',
+  notNotified: (names: string) =>
+    `Mention impossible\u00a0: ${names}. La personne n’a pas accès à ce fil, ou ce n’est ` +
+    'pas le nom complet d’une seule personne. Tapez @ et choisissez une personne.',
 };

@@ -23,11 +23,30 @@ export const conflictsText = {
   truncated: 'Seul le début de ces fichiers est comparé.',
   download: (side: string) => `Télécharger\u00a0: ${side}`,
   openHint: 'Le contenu non retenu reste dans l’historique des versions.',
-  copyHint: (name: string) =>
-    `La modification en conflit a été enregistrée sous «\u00a0${name}\u00a0». Choisir une ` +
-    'version met cette copie à la corbeille. Pour garder les deux, renommez la copie.',
   keepCurrent: 'Garder l’actuelle',
   useOther: 'Utiliser cette version',
   keepBoth: 'Garder les deux',
   resolved: 'Le conflit est résolu.',
+  someone: 'Quelqu’un',
+  copyHint: (name: string) =>
+    `La modification en conflit a été enregistrée sous «\u00a0${name}\u00a0». Choisir une ` +
+    'version ou fusionner place cette copie dans la corbeille.',
+  merge: 'Fusionner…',
+  mergeTitle: 'Fusionner les deux modifications',
+  mergeClean:
+    'Les modifications portent sur des lignes différentes. Vérifiez le résultat avant de ' +
+    'l’enregistrer.',
+  mergeChoose:
+    'Certaines modifications se chevauchent. Choisissez quoi conserver à chacun de ces ' +
+    'endroits.',
+  mergedText: 'Texte fusionné',
+  saveMerged: 'Enregistrer le texte fusionné',
+  overlap: 'Ce passage a été modifié des deux côtés',
+  bothInTurn: 'Les deux, l’un après l’autre',
+  linesRemoved: 'Les lignes ont été supprimées.',
+  unchangedLines: (count: number) => `${count} lignes inchangées`,
+  noBase:
+    'La version de départ des deux côtés n’est pas disponible, la fusion est donc ' +
+    'impossible. Choisissez un côté ou conservez les deux.',
+  changedAgain: 'Le fichier a encore changé. Comparez le texte fusionné à sa dernière version.',
 };

@@ -16,7 +16,6 @@ export const noticesText = {
   someone: 'Quelqu’un',
   shared: (who: string, name: string) => `${who} a partagé « ${name} » avec vous`,
   accessRequested: (who: string, name: string) => `${who} demande l’accès à « ${name} »`,
-  accessDeclined: 'Votre demande d’accès a été refusée',
   mentioned: (who: string, name: string) => `${who} vous mentionne sur « ${name} »`,
   replied: (who: string, name: string) => `${who} a répondu sur « ${name} »`,
   sharedPersonal: (who: string) => `${who} a partagé ses fichiers personnels avec vous`,
@@ -55,7 +54,6 @@ export const noticesText = {
   settingsHint:
     'Toutes les notifications figurent sous la cloche. Choisissez celles à recevoir par e-mail.',
   noMail: 'Ce serveur n’envoie pas d’e-mail. Les notifications figurent sous la cloche.',
-  mailShares: 'Un élément est partagé avec moi',
   mailRequests: 'Demandes d’accès',
   mailMentions: 'Un commentaire me mentionne',
   mailReplies: 'Réponses aux commentaires',
@@ -66,4 +64,20 @@ export const noticesText = {
   hourly: 'Toutes les heures',
   daily: 'Tous les jours',
   weekly: 'Toutes les semaines',
+  declinedNamed: (name: string) => `Votre demande d’accès à «\u00a0${name}\u00a0» a été refusée`,
+  declinedFile: 'Votre demande d’accès à un fichier a été refusée',
+  declinedFolder: 'Votre demande d’accès à un dossier a été refusée',
+  askedOn: (time: string) => `Vous avez fait la demande le ${time}.`,
+  conflict: (name: string) => `Des modifications de «\u00a0${name}\u00a0» sont en conflit`,
+  conflictWith: (who: string, name: string) =>
+    `Votre modification de «\u00a0${name}\u00a0» est en conflit avec celle de ${who}`,
+  moreConflicts: 'D’autres éléments sont en conflit.',
+  handedOver: (who: string) => `Ce qui appartenait à ${who} vous appartient désormais`,
+  handedOverCounts: {
+    shares: (count: string) => `Dossiers d’équipe\u00a0: ${count}`,
+    folders: (count: string) => `Dossiers\u00a0: ${count}`,
+    files: (count: string) => `Fichiers\u00a0: ${count}`,
+    links: (count: string) => `Liens\u00a0: ${count}`,
+  },
+  mailShares: 'Éléments partagés, conflits et autres avis sur mes fichiers',
 };

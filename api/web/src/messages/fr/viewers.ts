@@ -32,6 +32,11 @@ export const viewerText = {
     'demandez à un administrateur d’installer le programme.',
   brokenLink: 'L’élément lié n’existe pas ou vous n’y avez pas accès.',
   footnotes: 'Notes de bas de page',
+  gone: {
+    trashed: 'Ce fichier a été placé dans la corbeille.',
+    unavailable: 'Ce fichier a été supprimé, ou vous n’y avez plus accès.',
+  },
+  openTrash: 'Ouvrir la corbeille',
 };
 
 export const editorText = {
@@ -81,4 +86,14 @@ export const editorText = {
   quote: 'Citation',
   code: 'Code',
   link: 'Lien',
+  outdated: 'Plus à jour',
+  inConflict: 'En conflit',
+  newer: 'Une version plus récente de ce fichier a été enregistrée.',
+  newerBy: (name: string) => `${name} a enregistré une version plus récente de ce fichier.`,
+  loadNewer: 'Charger la nouvelle version',
+  rival: 'Une autre modification est en conflit avec cette version.',
+  rivalBy: (name: string) => `Une modification de ${name} est en conflit avec cette version.`,
+  yourText: 'Votre texte',
+  lockedHint: 'Vous ne pourrez pas enregistrer avant la fin du verrouillage.',
+  openHint: 'Si vous enregistrez tous les deux, il faudra fusionner les modifications.',
 };

@@ -25,10 +25,13 @@ export const commentsText = {
   copyLink: 'Link kopiëren',
   linkCopied: 'De link is gekopieerd.',
   suggestions: 'Personen om te vermelden',
-  notNotified: (names: string) => `Niet vermeld: ${names}. Deze persoon kan dit gesprek niet zien.`,
   notNotifiedByGuest: (names: string) =>
     `Niet vermeld: ${names}. Deze persoon kan dit gesprek niet zien, of ` +
     'de persoon komt niet voor bij het bestand of in de opmerkingen.',
   missing: 'De opmerking waar deze link naar verwijst, is verwijderd.',
   tooLong: 'De opmerking is te lang. Splits deze op.',
+  someone: 'Iemand',
+  notNotified: (names: string) =>
+    `Niet vermeld: ${names}. Deze persoon kan dit gesprek niet zien, of het is niet de ` +
+    'volledige naam van één persoon. Typ @ en kies iemand.',
 };

@@ -22,11 +22,30 @@ export const conflictsText = {
   truncated: 'Alleen het begin van deze bestanden wordt vergeleken.',
   download: (side: string) => `Downloaden: ${side}`,
   openHint: 'Inhoud die je niet kiest, blijft in de versiegeschiedenis.',
-  copyHint: (name: string) =>
-    `De conflicterende wijziging is opgeslagen als ‘${name}’. Kies je een kant, dan gaat ` +
-    'die kopie naar de prullenbak. Hernoem de kopie om beide te houden.',
   keepCurrent: 'Huidige houden',
   useOther: 'Wijziging gebruiken',
   keepBoth: 'Beide houden',
   resolved: 'Het conflict is opgelost.',
+  someone: 'Iemand',
+  copyHint: (name: string) =>
+    `De conflicterende wijziging is opgeslagen als ‘${name}’. Kies je een kant of voeg je ` +
+    'samen, dan gaat die kopie naar de prullenbak.',
+  merge: 'Samenvoegen…',
+  mergeTitle: 'Beide wijzigingen samenvoegen',
+  mergeClean:
+    'De wijzigingen staan op verschillende regels. Controleer het resultaat voordat je ' +
+    'het opslaat.',
+  mergeChoose: 'Sommige wijzigingen overlappen. Kies op elk van die plekken wat je bewaart.',
+  mergedText: 'Samengevoegde tekst',
+  saveMerged: 'Samengevoegde tekst opslaan',
+  overlap: 'Beide kanten hebben dit deel gewijzigd',
+  bothInTurn: 'Beide, na elkaar',
+  linesRemoved: 'De regels zijn verwijderd.',
+  unchangedLines: (count: number) => `${count} ongewijzigde regels`,
+  noBase:
+    'De versie waar beide kanten van uitgingen is niet beschikbaar, dus samenvoegen kan ' +
+    'niet. Kies een kant of bewaar beide.',
+  changedAgain:
+    'Het bestand is opnieuw gewijzigd. Vergelijk de samengevoegde tekst met de nieuwste ' +
+    'versie.',
 };

@@ -33,6 +33,11 @@ export const viewerText = {
     'beheerder het programma te installeren.',
   brokenLink: 'Het gelinkte item bestaat niet, of je hebt er geen toegang toe.',
   footnotes: 'Voetnoten',
+  gone: {
+    trashed: 'Dit bestand is naar de prullenbak verplaatst.',
+    unavailable: 'Dit bestand is verwijderd, of je hebt er geen toegang meer toe.',
+  },
+  openTrash: 'Prullenbak openen',
 };
 
 export const editorText = {
@@ -80,4 +85,14 @@ export const editorText = {
   quote: 'Citaat',
   code: 'Code',
   link: 'Link',
+  outdated: 'Verouderd',
+  inConflict: 'In conflict',
+  newer: 'Er is een nieuwere versie van dit bestand opgeslagen.',
+  newerBy: (name: string) => `${name} heeft een nieuwere versie van dit bestand opgeslagen.`,
+  loadNewer: 'Nieuwe versie laden',
+  rival: 'Een andere wijziging conflicteert met deze versie.',
+  rivalBy: (name: string) => `Een wijziging van ${name} conflicteert met deze versie.`,
+  yourText: 'Jouw tekst',
+  lockedHint: 'Je kunt pas opslaan als de vergrendeling eindigt.',
+  openHint: 'Als jullie allebei opslaan, moeten de wijzigingen worden samengevoegd.',
 };

@@ -1,6 +1,5 @@
 import { Eye } from 'lucide-react';
 import { lazy, type ReactNode, Suspense, useEffect, useEffectEvent, useRef, useState } from 'react';
-import { Link } from 'wouter';
 
 import { BASE } from '../../api/base';
 import { sessionExpired } from '../../api/client';
@@ -17,14 +16,15 @@ import { hasModifier } from '../../shell/keys';
 import { useSetParams } from '../../shell/params';
 import { useStore } from '../../store';
 import { viewerFor } from '../viewers';
+import { Colleagues } from './Colleagues';
+import { FileNotices } from './FileNotices';
 import { MarkdownToolbar, onFormatKey } from './MarkdownToolbar';
 import { SaveRejected } from './saver';
 import { type DecodedText, encodeText, UnencodableCharacter } from './textFormat';
-import { useDraft } from './useDraft';
+import { type DraftState, useDraft } from './useDraft';
+import { type FileState, useFileState } from './useFileState';
 
 const Markdown = lazy(() => import('../Markdown'));
-
-type DraftState = ReturnType<typeof useDraft>;
 
 function downloadText(name: string, { text, format }: DraftState): void {
   let bytes;
@@ -85,7 +85,7 @@ function LeaveQuestion({ file, draft, onClosed }: LeaveQuestionProps) {
     // The editor shows the reason of a new failure.
     if (failure && failure !== earlier.failure) stay();
     else if (!isUnsaved) {
-      if (stored?.conflictId !== earlier.conflictId)
+      if (stored?.conflictId && stored.conflictId !== earlier.conflictId)
         toast(editorText.conflict, { persistent: true });
       onClosed();
     }
@@ -112,9 +112,12 @@ function LeaveQuestion({ file, draft, onClosed }: LeaveQuestionProps) {
   );
 }
 
-function statusOf({ isSaving, isUnsaved, stored }: DraftState): string {
+function statusOf({ isSaving, isUnsaved, stored }: DraftState, state: FileState): string {
   if (isSaving) return editorText.saving;
   if (isUnsaved) return editorText.unsaved;
+  if (state.gone) return '';
+  if (state.ownConflictId || state.rival) return editorText.inConflict;
+  if (state.newer) return editorText.outdated;
   return stored && !stored.conflictId ? editorText.saved : '';
 }
 
@@ -131,6 +134,7 @@ interface DraftProps {
 export function Draft({ file, opened, bar, encodingField, isLeaving, onClosed }: DraftProps) {
   const draft = useDraft(file, opened);
   const { text, stored, isUnsaved } = draft;
+  const state = useFileState(draft);
   const field = useRef<HTMLTextAreaElement>(null);
   const isMarkdown = viewerFor(file.name) === 'markdown';
   const [showsPreview, setShowsPreview] = useState(false);
@@ -152,7 +156,7 @@ export function Draft({ file, opened, bar, encodingField, isLeaving, onClosed }:
       {bar(
         <>
           <span className="small muted editor-status" role="status">
-            {statusOf(draft)}
+            {statusOf(draft, state)}
           </span>
           {isMarkdown && (
             <Button
@@ -170,14 +174,8 @@ export function Draft({ file, opened, bar, encodingField, isLeaving, onClosed }:
         </>,
       )}
       {!!draft.failure && <SaveFailure name={file.name} draft={draft} />}
-      {stored?.conflictId && (
-        <div className="editor-notice notice notice-warning row wrap" role="alert">
-          <span>{editorText.conflict}</span>
-          <Link className="button button-secondary" href={`/conflicts/${stored.conflictId}`}>
-            {editorText.compare}
-          </Link>
-        </div>
-      )}
+      <FileNotices draft={draft} state={state} />
+      <Colleagues id={file.id} />
       <div className="viewer">
         {draft.format.encoding === opened.format.encoding && encodingField(isUnsaved || !!stored)}
         {isMarkdown && !showsPreview && <MarkdownToolbar field={field} />}
@@ -189,8 +187,8 @@ export function Draft({ file, opened, bar, encodingField, isLeaving, onClosed }:
           hidden={showsPreview}
           dir="auto"
           spellCheck={kindOf(file.name) === 'document'}
-          // The next step is to compare both versions.
-          readOnly={!!stored?.conflictId && !isUnsaved}
+          // The next step is to merge or compare both versions.
+          readOnly={!!state.ownConflictId && !isUnsaved}
           value={text}
           onKeyDown={isMarkdown ? onFormatKey : undefined}
           onChange={({ target }) => draft.setText(target.value)}

@@ -14,12 +14,13 @@ import { FileIcon } from '../../files/FileIcon';
 import type { FileItem } from '../../files/items';
 import { contentUrl } from '../../files/paths';
 import { fetchItem, permissionsQuery } from '../../files/queries';
-import { formatBytes } from '../../format';
 import { commonText, editorText, previewText } from '../../messages';
 import { useSetParams } from '../../shell/params';
-import { ENCODINGS, TEXT_BYTES_MAX, textQuery } from '../text';
+import { ENCODINGS, textQuery } from '../text';
+import { locksQuery } from './Colleagues';
 import { Draft } from './Draft';
-import { decodeText, isUnicode } from './textFormat';
+import { decodeForEditing } from './editableText';
+import { isUnicode } from './textFormat';
 
 /** Loads the current version, which the first save is based on. */
 async function load(id: string) {
@@ -27,21 +28,14 @@ async function load(id: string) {
   const [may, content] = await Promise.all([
     queryClient.fetchQuery(permissionsQuery(file)),
     queryClient.fetchQuery(textQuery(contentUrl(id, file.version))),
+    // A lock is shown before the user can type.
+    queryClient.prefetchQuery(locksQuery(id)),
   ]);
   return { file, mayWrite: may.can_write, ...content };
 }
 
 function decode(loaded: Awaited<ReturnType<typeof load>>, encoding: string | null | undefined) {
-  const { problems } = editorText;
-  if (!loaded.mayWrite) return problems.readOnly;
-  if (loaded.bytes.length !== loaded.file.size)
-    return problems.tooLarge(formatBytes(TEXT_BYTES_MAX));
-  if (!encoding) return problems.binary;
-  const decoded = decodeText(loaded.bytes, encoding);
-  if (typeof decoded !== 'string') return decoded;
-  return decoded === 'invalid' || decoded === 'unsupported'
-    ? problems[decoded](encoding)
-    : problems[decoded];
+  return loaded.mayWrite ? decodeForEditing(loaded, encoding) : editorText.problems.readOnly;
 }
 
 interface EditorProps {

@@ -6,8 +6,16 @@ import { refreshFiles } from '../../files/queries';
 /** A request without a response for this long counts as failed, and can be repeated. */
 const TIMEOUT_MS = 120_000;
 
+/** A version of the file, with its text. */
+export interface TextVersion {
+  file: Schemas['File'];
+  text: string;
+}
+
 export interface StoredText {
   text: string;
+  /** The version that the next save is based on. */
+  base: TextVersion;
   /** The conflict that holds the text, if the file had changed in the meantime. */
   conflictId?: string;
 }
@@ -43,12 +51,14 @@ export class Saver {
   private unconfirmed?: Attempt;
   /** The conflict that holds the stored text. */
   private conflictId?: string;
+  private storedText: string;
 
   constructor(
-    private base: Schemas['File'],
-    private storedText: string,
+    private base: TextVersion,
     private readonly onStored: (stored: StoredText) => void,
-  ) {}
+  ) {
+    this.storedText = base.text;
+  }
 
   get isUnconfirmed(): boolean {
     return this.unconfirmed !== undefined;
@@ -63,14 +73,41 @@ export class Saver {
     if (text !== this.storedText) await this.send(this.prepare(text, bytes));
   }
 
+  /** Continues from a newer version, and leaves a conflict of the earlier text as it is. */
+  rebase(base: TextVersion): void {
+    this.base = base;
+    this.report(base.text, undefined);
+  }
+
+  /** Saves a text that includes a newer version, and closes the conflict of the earlier text. */
+  async saveMerged(base: TextVersion, text: string, bytes: () => Uint8Array<ArrayBuffer>) {
+    this.base = base;
+    this.report(base.text, this.conflictId);
+    if (text === base.text) await this.supersede(text, undefined);
+    else await this.send(this.prepare(text, bytes()));
+  }
+
+  private report(text: string, conflictId: string | undefined): void {
+    this.storedText = text;
+    this.conflictId = conflictId;
+    this.onStored({ text, base: this.base, conflictId });
+  }
+
+  private async supersede(text: string, conflictId: string | undefined): Promise<void> {
+    if (this.conflictId && this.conflictId !== conflictId) await closeConflict(this.conflictId);
+    this.report(text, conflictId);
+    void refreshFiles();
+  }
+
   private prepare(text: string, bytes: Uint8Array<ArrayBuffer>): Attempt {
+    const { file } = this.base;
     const item: Schemas['BatchItem'] = {
       client_ref: '0',
-      path: this.base.name,
-      replace_file_id: this.base.id,
-      base_version_id: this.base.version_id,
+      path: file.name,
+      replace_file_id: file.id,
+      base_version_id: file.version_id,
       client_modified_at: new Date().toISOString(),
-      executable: this.base.executable,
+      executable: file.executable,
     };
     const form = new FormData();
     form.append('items', JSON.stringify([item]));
@@ -79,11 +116,12 @@ export class Saver {
   }
 
   private async send(attempt: Attempt): Promise<void> {
+    const shareId = this.base.file.share_id;
     const isRepeat = this.unconfirmed === attempt;
     this.unconfirmed = attempt;
     let result: Schemas['BatchResult'] | undefined;
     try {
-      const response = await request(`${BASE}/api/v1/files/batch?share_id=${this.base.share_id}`, {
+      const response = await request(`${BASE}/api/v1/files/batch?share_id=${shareId}`, {
         method: 'POST',
         body: attempt.form,
         headers: { 'Idempotency-Key': attempt.idempotencyKey },
@@ -99,13 +137,9 @@ export class Saver {
     }
     this.unconfirmed = undefined;
     if (result?.error) throw new SaveRejected(result.error);
-    if (result?.status === 'replaced' && result.file) this.base = result.file;
+    if (result?.status === 'replaced' && result.file)
+      this.base = { file: result.file, text: attempt.text };
     else if (!result?.conflict) throw new ApiError(500);
-    this.storedText = attempt.text;
-    const superseded = this.conflictId;
-    this.conflictId = result.conflict?.id;
-    if (superseded && superseded !== this.conflictId) await closeConflict(superseded);
-    this.onStored({ text: attempt.text, conflictId: this.conflictId });
-    void refreshFiles();
+    await this.supersede(attempt.text, result.conflict?.id);
   }
 }
