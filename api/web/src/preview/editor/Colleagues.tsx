@@ -1,7 +1,8 @@
 import { queryOptions, useQuery } from '@tanstack/react-query';
 import { useEffect, useState } from 'react';
 
-import { api, unwrap } from '../../api/client';
+import { BASE } from '../../api/base';
+import { api, sessionExpired, unwrap } from '../../api/client';
 import { knownOr } from '../../api/enums';
 import { useMe } from '../../api/queries';
 import { type Lock, REFETCH_MS } from '../../files/locks';
@@ -20,6 +21,14 @@ export function locksQuery(id: string) {
   });
 }
 
+/** The typed client cannot send a request that outlives the page. */
+function removeMark(id: string): void {
+  if (sessionExpired.get()) return;
+  const headers = { 'X-Requested-With': 'ScaiDrive' };
+  const options = { method: 'DELETE', headers, keepalive: true };
+  fetch(`${BASE}/api/v1/files/${id}/open`, options).catch(() => {});
+}
+
 /** Marks the file as open for as long as the editor is, and returns the marks of other users. */
 function useOpenMarks(id: string): Lock[] {
   const [marks, setMarks] = useState<Lock[]>([]);
@@ -35,8 +44,7 @@ function useOpenMarks(id: string): Lock[] {
     const renew = () => {
       marking = mark();
     };
-    const unmark = () =>
-      void api.DELETE('/api/v1/files/{id}/open', { params, keepalive: true }).catch(() => {});
+    const unmark = () => removeMark(id);
     const timer = setInterval(renew, RENEW_MS);
     addEventListener('pagehide', unmark);
     return () => {
