@@ -1,5 +1,6 @@
 // The client: files, folders, transfers, changes, search and tokens.
 import { type Api, createApi, createPaginate, type Paginate } from './api.js';
+import { BulkMethods } from './bulk.js';
 import type { TokenProvider } from './credentials.js';
 import { exchange, type TokenLimits } from './exchange.js';
 import { ChangeFeed, type FeedOptions } from './feed.js';
@@ -15,7 +16,6 @@ import {
   split,
 } from './places.js';
 import { type PassageOptions, passages, search, type SearchOptions } from './search.js';
-import { ShareMethods } from './shares.js';
 import { abortable } from './signals.js';
 import { Transport, type TransportOptions } from './transport.js';
 import type {
@@ -57,7 +57,7 @@ function connect(url: string | URL, token?: TokenProvider, options?: TransportOp
  * Methods take an id, or any object that has one. Where a share or folder is optional, the default
  * is the one that the token is limited to.
  */
-export class Client extends ShareMethods {
+export class Client extends BulkMethods {
   /** Every operation of the API, as in `await client.api.GET('/api/v1/users/me')`. */
   readonly api: Api;
   /** Yields the rows of any list, page after page, as in `paginate('/api/v1/shares', 'shares')`. */
@@ -160,12 +160,14 @@ export class Client extends ShareMethods {
 
   /** Returns a share's deleted items, most recent first, without the contents of folders. */
   async trash(share?: Ref): Promise<Schemas['TrashEntry'][]> {
-    return collect(this.transport, '/trash', 'items', { share_id: await this.#shareOf(share) });
+    const query = { share_id: await this.#shareOf(share), limit: 1000 };
+    return collect(this.transport, '/trash/items', 'items', query);
   }
 
-  /** Restores an item from the trash. If its name is taken, it gets a suffix. */
+  /** Returns an item from the trash to its path. If its name is taken, it gets a suffix. */
   async restore(item: Ref): Promise<Written<Item>> {
-    return this.request('POST', route`/trash/${itemType(item)}/${item}/restore`);
+    const path = route`/trash/${itemType(item)}/${item}/restore`;
+    return this.transport.json('POST', path, { query: { with_folders: true } });
   }
 
   /** Permanently deletes an item that is in the trash. */

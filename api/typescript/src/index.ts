@@ -9,6 +9,7 @@ export { ChangeFeed, type FeedOptions } from './feed.js';
 export { defaultFetch, type Fetch, type FetchInit } from './fetch.js';
 export { DEFAULT_RETRY, isTransient, type RetryPolicy, sleep, withRetries } from './retry.js';
 export type { Condition, PassageOptions, QueryOptions, SearchOptions } from './search.js';
+export type { ConflictOptions } from './bulk.js';
 export type { ShareChanges, ShareOptions } from './shares.js';
 export {
   type Connection,

@@ -2,6 +2,7 @@
 
 from ._async_client import AsyncClient
 from ._batch import Upload
+from ._bulk import BulkResult
 from ._client import Client
 from ._errors import (
     ApiError,
@@ -65,6 +66,7 @@ __all__ = [
     "AttributeValue",
     "AuthenticationError",
     "BatchError",
+    "BulkResult",
     "Change",
     "ChangeFeed",
     "Client",

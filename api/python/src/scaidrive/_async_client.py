@@ -14,6 +14,7 @@ import httpx
 
 from ._admin import AdminMethods
 from ._batch import Batch, Upload
+from ._bulk import BulkMethods
 from ._download import RemoteVersion
 from ._errors import NotFoundError, PermissionDeniedError, token_resource_gone
 from ._feed import AsyncChangeFeed, children, snapshot
@@ -56,7 +57,7 @@ _Item = TypeVar("_Item", File, Folder)
 _Result = TypeVar("_Result")
 
 
-class AsyncClient(AdminMethods, ShareMethods):
+class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
     """`Client` for asyncio. Tasks of one event loop may share it.
 
     `token` may also be an async function. Hashing and file transfers run in worker threads.
@@ -232,11 +233,19 @@ class AsyncClient(AdminMethods, ShareMethods):
     async def trash(self, share: Share | str | None = None) -> list[TrashEntry]:
         """Returns a share's deleted items, most recent first, without the contents of folders."""
         share_id = await self._current_share(await self._or_default(share))
-        return await self._session.collect(TrashEntry, "/trash", "items", share_id=share_id)
+        entries: list[TrashEntry] = []
+        query = {"share_id": share_id, "limit": 1000}
+        while True:
+            page = await self.request("GET", "/trash/items", **query)
+            entries += (parse(TrashEntry, entry) for entry in page["items"])
+            if not page["next_cursor"]:
+                return entries
+            query["cursor"] = page["next_cursor"]
 
     async def restore(self, item: TrashEntry | Item) -> File | Folder:
-        """Restores an item from the trash. If its name is taken, it gets a suffix."""
-        return parse_item(await self.request("POST", f"{_trash_route(item)}/restore"))
+        """Returns an item from the trash to its path. If its name is taken, it gets a suffix."""
+        path = f"{_trash_route(item)}/restore"
+        return parse_item(await self.request("POST", path, with_folders="true"))
 
     async def purge(self, item: TrashEntry | Item) -> None:
         """Permanently deletes an item that is in the trash."""
