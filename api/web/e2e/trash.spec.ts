@@ -1,5 +1,6 @@
 import { act, button, expectNames, item } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
+import { deletionsOf, numberedFiles } from './support/tree';
 import type { User } from './support/user';
 
 /** Leaves a file in the trash of "My files", of "Sales" and of "Board", which `user` only reads. */
@@ -67,27 +68,44 @@ test('the trash is filtered, and emptied where the user may', async ({
   expect(await owner.api('GET', `/trash?share_id=${board.id}`)).toMatchObject({ total: 1 });
 });
 
-test('a change reads the trash of only its team folder again', async ({ page, user }) => {
-  const [sales, board] = [await user.createShare('Sales'), await user.createShare('Board')];
-  const files = await user.putFiles({ 'a.txt': 'a', 'b.txt': 'b' }, sales.id);
+test('a large trash is paged, searched and opened', async ({ page, user }) => {
+  const files = await user.putFiles({ ...numberedFiles(250), 'Old/Deep/budget.txt': 'x' });
+  await user.api('DELETE', `/folders/${(await user.item('/Old')).id}`);
+  await user.api('POST', '/sync/apply', deletionsOf(user.shareId, files.slice(0, 250)));
+  const pages: string[] = [];
+  page.on('request', (request) => /v1\/trash/.test(request.url()) && pages.push(request.url()));
   await user.signIn(page, '/trash');
-  await user.api('DELETE', `/files/${files[0]?.id}`);
-  await expect(page.locator('.item')).toHaveCount(1);
-  // The first deletion may have come before the change feed, whose start reads everything.
-  await user.api('DELETE', `/files/${files[1]?.id}`);
-  await expect(page.locator('.item')).toHaveCount(2);
-  const urls: string[] = [];
-  page.on('request', (request) => urls.push(request.url()));
-  await user.api('POST', `/trash/file/${files[0]?.id}/restore`);
-  await expect(page.locator('.item')).toHaveCount(1);
-  expect(urls.filter((url) => url.includes(`/trash?share_id=${board.id}`))).toEqual([]);
+  await expect(page.locator('.item').first()).toContainText(/Kept until \w+ \d+, \d{4}/);
+  expect(pages.filter((url) => /cursor|offset/.test(url))).toEqual([]);
+  await expect(async () => {
+    await page.getByRole('grid').press('End');
+    await expect(item(page, 'Old')).toBeVisible({ timeout: 1000 });
+  }).toPass();
+  await page.getByRole('searchbox', { name: 'Find by name or path' }).fill('deep/BUD');
+  await expect(page.locator('.item')).toHaveText([/budget.txt/]);
+  await page.getByRole('searchbox', { name: 'Find by name or path' }).fill('old');
+  await page.getByRole('link', { name: 'Old' }).click();
+  await page.getByRole('link', { name: 'Deep' }).click();
+  await expect(page.getByRole('heading', { name: '“Deep” in the trash' })).toBeVisible();
+  await checkScreen(page, 'trash-folder');
+  await button(page, 'Restore budget.txt').click();
+  await expect(page.getByText('Restored “budget.txt”')).toBeVisible();
+  expect(String(await user.read('/Old/Deep/budget.txt'))).toBe('x');
+});
+
+test('a link to a deleted file leads to it in the trash', async ({ page, user, consoleErrors }) => {
+  consoleErrors.allow(/410/);
+  const [file, other] = await user.putFiles({ 'plan.txt': 'x', 'other.txt': 'y' });
+  for (const deleted of [file, other]) await user.api('DELETE', `/files/${deleted?.id}`);
+  await user.signIn(page, `/open/file/${file?.id}`);
+  await page.getByRole('link', { name: 'Show in trash' }).click();
+  await expect(page.locator('.item')).toHaveText([/plan.txt/]);
 });
 
 test('a refused deletion says that the folder has a restricted item', async ({
   page,
   user,
   createUser,
-  consoleErrors,
 }) => {
   const owner = await createUser();
   const { id } = await owner.createShare('Team');
@@ -102,15 +120,14 @@ test('a refused deletion says that the folder has a restricted item', async ({
       ace_type: 'deny',
     });
   await deny('/Staff/Pay', ['READ', 'DELETE']);
-  consoleErrors.allow(/403.*\/folders\//);
   await user.signIn(page, `/files/${id}`);
   await act(page, 'Staff', 'Delete');
   await expect(page.getByText(/“Staff”. It contains items that you cannot delete.$/)).toBeVisible();
   await expectNames(page, ['Rules', 'Staff']);
 
   // The right to delete the folder itself ends while the request is under way.
-  await page.route(/\/folders\/\w+$/, async (route) => {
-    if (route.request().method() === 'DELETE') await deny('/Rules', ['DELETE']);
+  await page.route(/\/bulk$/, async (route) => {
+    await deny('/Rules', ['DELETE']);
     await route.continue();
   });
   await act(page, 'Rules', 'Delete');

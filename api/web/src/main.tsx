@@ -7,6 +7,7 @@ import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 
 import { queryClient } from './api/queries';
+import { ignoreRepeats } from './components/repeats';
 import { watchHistory } from './components/sheets';
 import { watchInstallation } from './installed/install';
 import { keepAwakeDuringUploads } from './installed/wakeLock';
@@ -15,6 +16,7 @@ import { App } from './shell/App';
 watchHistory();
 watchInstallation();
 keepAwakeDuringUploads();
+ignoreRepeats();
 createRoot(document.getElementById('root') ?? document.body).render(
   <StrictMode>
     <QueryClientProvider client={queryClient}>

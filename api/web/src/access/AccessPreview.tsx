@@ -194,7 +194,8 @@ export function MovePreview({ items, place }: { items: Item[]; place: Place }) {
   });
   if (items.length === 0) return null;
   if (!clashing) return <p className="small muted access-preview">{text.checking}</p>;
-  const free = items.filter(({ id }) => !clashing.includes(id));
+  const taken = new Set(clashing);
+  const free = items.filter(({ id }) => !taken.has(id));
   const subject = filesText.subject(free.length, free[0]?.name ?? '');
   return (
     <>

@@ -2,13 +2,8 @@ import { beforeEach, expect, test, vi } from 'vitest';
 
 import { queryClient } from '../api/queries';
 import type { Item } from '../files/items';
-import {
-  copyItems,
-  moveItems,
-  restoreItems,
-  restoreVersion,
-  trashItems,
-} from '../files/operations';
+import { restoreVersion } from '../files/operations';
+import { copyItems, moveItems, restoreItems, trashItems } from '../files/selectionChanges';
 import { undoLast } from '../files/undo';
 import { outsideText } from '../messages';
 import { uploaderTo } from '../upload/checked';
@@ -54,6 +49,13 @@ function respond(route: string, from?: string): unknown {
     case 'POST sharing-marks':
       if (isDown) throw new Error('Unavailable');
       return { marks: [], outside_access: isLinked ? { from: link, to: link, pay: link } : {} };
+    case 'POST bulk':
+      server.writes++;
+      return {
+        total: 1,
+        undo_action: 'move',
+        results: [{ id: 'pay', status: 'done', undo: file }],
+      };
     default:
       server.writes++;
       return file;
@@ -65,7 +67,12 @@ vi.mock('../api/client', () => {
     (method: string) => (path: string, init: { params?: { query?: { from?: string } } }) =>
       Promise.resolve().then(() => respond(`${method} ${path}`, init.params?.query?.from));
   const api = { GET: send('GET'), POST: send('POST'), DELETE: send('DELETE') };
-  return { api, unwrap: (body: unknown) => body, sessionExpired: { get: () => false } };
+  return {
+    api,
+    unwrap: (body: unknown) => body,
+    randomId: () => 'key',
+    sessionExpired: { get: () => false },
+  };
 });
 vi.mock('../components/Toast', () => ({ toast: () => () => undefined, toastError: vi.fn() }));
 vi.mock('../upload/uploads', () => ({ uploads: { add: () => server.writes++ } }));

@@ -15,13 +15,22 @@ import { ApiError, toAppError } from './errors';
 
 export { randomId, type Schemas } from 'scaidrive';
 
+/** Counts the requests that may have changed something, also failed ones. */
+export const ownChanges = createStore(0);
+
+/** The requests that use POST only for their body, and those of the sign-in. */
+const READS = /^\/auth\/|\/(names|check\/batch|preview|scan-states|search|sharing-marks)$/;
+
 /** Throws the app's errors. A transport that `with` derives from it throws the package's. */
 class AppTransport extends Transport {
   override send(method: string, path: string, options?: SendOptions): Promise<Response> {
     // Nothing is repeated here, so an idempotency key would only cost the server a second write.
-    return super.send(method, path, { isRepeatable: true, ...options }).catch((error) => {
+    const sent = super.send(method, path, { isRepeatable: true, ...options }).catch((error) => {
       throw toAppError(error);
     });
+    const route = path.replace(/^\/api\/v1|\?.*/g, '');
+    if (['GET', 'HEAD'].includes(method) || READS.test(route)) return sent;
+    return sent.finally(() => ownChanges.set(ownChanges.get() + 1));
   }
 }
 

@@ -20,7 +20,7 @@ test('a copy that cannot fit shows its size, and no advice about the trash', () 
     "This exceeds the share's quota: 83.0 KiB is needed, and 19.5 KiB of 19.5 KiB is free. " +
     'Ask an administrator for more space.';
   expect(describeError({ code: 'QUOTA_EXCEEDED' }, detail)).toBe(
-    'There is not enough storage. Ask an administrator for more. Space needed: 85 kB.',
+    'There is not enough storage. Space needed: 85 kB. Ask an administrator for more.',
   );
 });
 
@@ -38,8 +38,10 @@ test('the reason decides, whatever the message says', () => {
   expect(quota({ open_uploads: 1 })).toBe(errors.quotaReserved);
   expect(quota({ owner: 'sponsor' })).toBe(errors.quotaOfSponsor);
   expect(quota({ owner: 'share_owner' })).toBe(errors.quotaOfOwner);
-  expect(quota({ trash_helps: false, needed_bytes: 1536, needs_more: true })).toBe(
-    `${errors.quotaTooSmall} Space needed: ≥ 1.5 kB.`,
+  const figures = { free_bytes: 0, limit_bytes: 1_000_000, needed_bytes: 1536, needs_more: true };
+  expect(quota({ level: 'share', ...figures })).toBe(
+    'The quota of this team folder is not enough. 0 B of 1 MB is free. Space needed: ≥ 1.5 kB. ' +
+      'Ask an administrator for more.',
   );
   const [code, released] = ['ALREADY_RUNNING', 'It is locked by Ann.'] as const;
   expect(describeError({ code, reason: 'file_locked' }, 'Reworded.')).toBe(errors.locked);

@@ -22,11 +22,19 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
 
 function describeQuota(params: Reason['params'] = {}): string {
   if (params.open_uploads) return errors.quotaReserved;
-  const { owner, trash_helps, needed_bytes, needs_more } = params;
-  const own = trash_helps === false ? errors.quotaTooSmall : errors.quota;
-  const advice = owner === 'sponsor' ? errors.quotaOfSponsor : owner ? errors.quotaOfOwner : own;
-  if (typeof needed_bytes !== 'number') return advice;
-  return `${advice} ${errors.spaceNeeded((needs_more ? '≥ ' : '') + formatBytes(needed_bytes))}`;
+  const { owner, level, free_bytes, limit_bytes, needed_bytes, needs_more } = params;
+  const name = errors.quotaNames[knownOr(errors.quotaNames, String(level), 'other')];
+  const figures =
+    typeof free_bytes === 'number' && typeof limit_bytes === 'number'
+      ? errors.quotaFree(formatBytes(free_bytes), formatBytes(limit_bytes))
+      : '';
+  const needed =
+    typeof needed_bytes === 'number' &&
+    errors.spaceNeeded((needs_more ? '≥ ' : '') + formatBytes(needed_bytes));
+  const sentences = owner
+    ? [owner === 'sponsor' ? errors.quotaOfSponsor : errors.quotaOfOwner, needed]
+    : [name, figures, needed, level === 'user' ? errors.quota : errors.quotaTooSmall];
+  return sentences.filter(Boolean).join(' ');
 }
 
 function describeUnscanned(params: Reason['params'] = {}): string {

@@ -1,4 +1,5 @@
 import {
+  type Query,
   QueryClient,
   type QueryKey,
   queryOptions,
@@ -21,14 +22,21 @@ export const queryClient = new QueryClient({
   },
 });
 
+/** A query with `staleTime: Infinity` shows one moment, such as a preview before a change. */
+const isLive = ({ options }: Query) => (options as { staleTime?: unknown }).staleTime !== Infinity;
+
 /** Refetches the queries under a key. A first load cannot be restarted, so it is repeated. */
-export async function invalidate(queryKey: QueryKey): Promise<void> {
+export async function invalidate(
+  queryKey: QueryKey,
+  { keepsSnapshots = false } = {},
+): Promise<void> {
+  const filters = { queryKey, predicate: keepsSnapshots ? isLive : undefined };
   const isLoading = queryClient.isFetching({
     queryKey,
     predicate: ({ state }) => state.data === undefined,
   });
-  await queryClient.invalidateQueries({ queryKey });
-  if (isLoading) await queryClient.invalidateQueries({ queryKey });
+  await queryClient.invalidateQueries(filters);
+  if (isLoading) await queryClient.invalidateQueries(filters);
 }
 
 export const meQuery = queryOptions({

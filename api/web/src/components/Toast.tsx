@@ -12,6 +12,9 @@ interface ToastOptions {
   isError?: boolean;
   /** Stays until it is dismissed. */
   persistent?: boolean;
+  /** It takes the place of the toast with the same slot, as progress does. */
+  slot?: string;
+  onClose?: () => void;
 }
 
 interface Toast extends ToastOptions {
@@ -24,16 +27,28 @@ const VISIBLE_MS = 8000;
 const toasts = createStore<Toast[]>([]);
 let lastId = 0;
 
+function show(next: Toast[]): void {
+  const closed = toasts.get().filter(({ id }) => !next.some((other) => other.id === id));
+  toasts.set(next);
+  closed.forEach(({ onClose }) => onClose?.());
+}
+
 function dismiss(id: number): void {
-  toasts.set(toasts.get().filter((other) => other.id !== id));
+  show(toasts.get().filter((other) => other.id !== id));
 }
 
 /** Shows a short message, and returns a function that removes it. */
 export function toast(message: string, options: ToastOptions = {}): () => void {
-  const id = ++lastId;
-  const others = toasts.get().filter((other) => other.message !== message);
-  toasts.set([...others, { id, message, ...options }].slice(-VISIBLE_MAX));
-  return () => dismiss(id);
+  const current = toasts.get();
+  const updated = current.find(({ slot }) => slot && slot === options.slot);
+  const added = { id: updated?.id ?? ++lastId, message, ...options };
+  const others = current.filter((other) => other.message !== message);
+  show(
+    updated
+      ? current.map((other) => (other === updated ? added : other))
+      : [...others, added].slice(-VISIBLE_MAX),
+  );
+  return () => dismiss(added.id);
 }
 
 export function toastError(error: unknown): void {
@@ -42,11 +57,12 @@ export function toastError(error: unknown): void {
 
 function ToastView({ id, message, action, isError, persistent }: Toast) {
   const [isHeld, setHeld] = useState(false);
+  const visibleMs = isError || action ? 2 * VISIBLE_MS : VISIBLE_MS;
   useEffect(() => {
     if (isHeld || persistent) return;
-    const timer = setTimeout(() => dismiss(id), isError ? 2 * VISIBLE_MS : VISIBLE_MS);
+    const timer = setTimeout(() => dismiss(id), visibleMs);
     return () => clearTimeout(timer);
-  }, [id, isHeld, isError, persistent]);
+  }, [id, isHeld, visibleMs, persistent]);
   return (
     <div
       className="toast"

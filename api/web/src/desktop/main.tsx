@@ -11,11 +11,13 @@ import { createRoot } from 'react-dom/client';
 
 import { queryClient } from '../api/queries';
 import { Toaster } from '../components/Toast';
+import { ignoreRepeats } from '../components/repeats';
 import { App } from './App';
 import { startSession } from './process';
 
 await startSession();
 
+ignoreRepeats();
 createRoot(document.getElementById('root') ?? document.body).render(
   <StrictMode>
     <QueryClientProvider client={queryClient}>

@@ -5,6 +5,7 @@ import { useSearchParams } from 'wouter';
 
 import { IconButton } from '../components/Button';
 import { Menu, type MenuEntry } from '../components/Menu';
+import { toastError } from '../components/Toast';
 import { filesText } from '../messages';
 import type { SearchHit } from '../preview/viewers';
 import { returnedFrom } from '../shell/history';
@@ -88,9 +89,15 @@ export function Browser({ folder, trail = [], hitOf, create, children, ...list }
   useEffect(() => {
     if (!wanted || revealed.current === wanted) return;
     const index = source.loaded.findIndex((item) => item?.id === wanted);
-    if (index < 0) return;
+    const { total = 0 } = source;
+    if (index < 0 && (total <= source.loaded.length || preview)) return;
     revealed.current = wanted;
-    selection.only(index);
+    if (index >= 0) return selection.only(index);
+    // In a large folder, only the whole list says where an item is.
+    void source.fetchRange(0, total - 1).then((items) => {
+      const found = items.findIndex(({ id }) => id === wanted);
+      if (found >= 0) selection.only(found);
+    }, toastError);
   });
   const left = useRef(returnedFrom());
   useEffect(() => {

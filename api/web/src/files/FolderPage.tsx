@@ -13,7 +13,7 @@ import {
   Upload,
   UserPlus,
 } from 'lucide-react';
-import { lazy, Suspense, useEffect, useEffectEvent, useState } from 'react';
+import { lazy, Suspense, useState } from 'react';
 import { Redirect, useLocation } from 'wouter';
 
 import { ApiError } from '../api/errors';
@@ -32,23 +32,25 @@ import {
   restoreText,
   shellText,
 } from '../messages';
-import { AskToEdit, ItemError } from '../sharing/AskForAccess';
+import { AskToEdit } from '../sharing/AskForAccess';
 import { FolderPeople } from '../sharing/FolderPeople';
 import { OutsideNotice, useOutsideReaders } from '../sharing/SharingMarks';
-import { hasModifier, isForPage, useGlobalKeys } from '../shell/keys';
+import { hasModifier, useGlobalKeys } from '../shell/keys';
 import { useStore } from '../store';
 import { uploaderTo } from '../upload/checked';
 import { chooseFiles } from '../upload/pick';
 import { Breadcrumbs, useTrail } from './Breadcrumbs';
 import { Browser } from './Browser';
+import { usePaste } from './clipboard';
 import { modifiedByColumn, modifiedColumn, sizeColumn } from './columns';
 import { usePublishCreateActions } from './createActions';
 import { useDropTarget } from './drag';
 import { useEditorFormats } from './editor';
+import { ItemProblem } from './ItemProblem';
 import type { Sorting } from './ItemList';
 import { type Place, ROOT } from './items';
 import { NameDialog } from './NameDialog';
-import { copyItems, createFolder, download, moveItems } from './operations';
+import { createFolder, download } from './operations';
 import { folderUrl, zipUrl } from './paths';
 import { orderPreference, sortPreference } from './preferences';
 import {
@@ -61,7 +63,7 @@ import {
   useMyShares,
 } from './queries';
 import { useFolderSource } from './source';
-import { clipboard, RestoreDialog, ShareDialog } from './useItemActions';
+import { RestoreDialog, ShareDialog } from './useItemActions';
 
 const Greeting = lazy(async () => ({ default: (await import('../checklist/Checklist')).Greeting }));
 const NewFileDialog = lazy(() => import('../preview/editor/NewFileDialog'));
@@ -82,34 +84,6 @@ function useSorting(): Sorting {
 export function useOwnShareId(): string | undefined {
   const me = useMe();
   return useMyShares(me.id).data?.find((share) => isOwnShare(share, me.id))?.id;
-}
-
-/** Pastes items that were cut or copied in the app, and uploads files from the system clipboard. */
-function usePaste(place: Place | undefined, name: string): (() => void) | undefined {
-  const content = useStore(clipboard);
-  const paste = () => {
-    if (!content || !place) return;
-    if (content.mode === 'move') clipboard.set(undefined);
-    void (content.mode === 'move' ? moveItems : copyItems)(content.items, place, name);
-  };
-  useGlobalKeys((event) => {
-    if (!content || !hasModifier(event) || event.key !== 'v') return;
-    event.preventDefault();
-    paste();
-  });
-  const onPaste = useEffectEvent((event: ClipboardEvent) => {
-    const files = [...(event.clipboardData?.files ?? [])];
-    if (place && isForPage(event))
-      uploaderTo(place, name, { showsReaders: true })(
-        files.map((file) => ({ path: file.name, file })),
-      );
-  });
-  useEffect(() => {
-    const listener = (event: ClipboardEvent) => onPaste(event);
-    document.addEventListener('paste', listener);
-    return () => document.removeEventListener('paste', listener);
-  }, []);
-  return content && paste;
 }
 
 function OfficeHint() {
@@ -178,7 +152,7 @@ function Folder({ place }: { place: Place }) {
   if (error instanceof ApiError && !error.isTransient && error.status !== 401) {
     return (
       <Page title={name}>
-        <ItemError resource={resourceOf(place)} error={error} onRetry={refreshFiles} />
+        <ItemProblem resource={resourceOf(place)} error={error} onRetry={refreshFiles} />
       </Page>
     );
   }

@@ -10,6 +10,13 @@ const fetchSizes = batched((ids) =>
   unwrap(api.GET('/api/v1/folder-sizes', { params: { query: { ids: ids.join(',') } } })),
 );
 
+/** Waits a few rounds for a large folder, and then takes it for the largest. */
+export async function fetchFolderSize(id: string, rounds = 3): Promise<number> {
+  const { sizes, pending } = await fetchSizes(id);
+  if (!pending.includes(id)) return sizes.find((size) => size.id === id)?.size ?? 0;
+  return rounds > 1 ? fetchFolderSize(id, rounds - 1) : Number.MAX_SAFE_INTEGER;
+}
+
 /** Returns a folder's or share's size: `undefined` while it is counted, `null` if it has none. */
 export function useFolderSize(id: string): Schemas['FolderSize'] | null | undefined {
   const { data, isError } = useQuery({

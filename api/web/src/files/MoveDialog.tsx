@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { useState } from 'react';
+import { useMemo, useState } from 'react';
 
 import { MovePreview } from '../access/AccessPreview';
 import { type Findings, moveWarning } from '../access/confirm';
@@ -12,7 +12,7 @@ import { commonText, filesText, sharedItemsText } from '../messages';
 import { shownOutsiders } from '../sharing/SharingMarks';
 import type { Crumb } from './Breadcrumbs';
 import { FolderBrowser } from './FolderBrowser';
-import { type Item, type Place, ROOT } from './items';
+import { type Item, type Place, ROOT, topmost } from './items';
 import { NewSubfolder } from './NewSubfolder';
 import { canMoveTo, copyItems, moveItems } from './operations';
 import { permissionsQuery, resourceOf } from './queries';
@@ -39,7 +39,8 @@ function shownFindings(moved: Item[], place: Place): Findings {
   };
 }
 
-export default function MoveDialog({ mode, items, start, onClose }: MoveDialogProps) {
+export default function MoveDialog({ mode, start, onClose, ...selected }: MoveDialogProps) {
+  const items = useMemo(() => topmost(selected.items), [selected.items]);
   const [trail, setTrail] = useState(start);
   const here = trail.at(-1);
   const place = here ?? { shareId: '', folderId: ROOT };

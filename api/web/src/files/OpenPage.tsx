@@ -5,7 +5,7 @@ import { Redirect, useSearchParams } from 'wouter';
 import { Page } from '../components/Page';
 import { Loaded } from '../components/States';
 import { filesText } from '../messages';
-import { ItemError } from '../sharing/AskForAccess';
+import { ItemProblem } from './ItemProblem';
 import { parentOf } from './items';
 import { itemUrl, openUrl, revealUrl } from './paths';
 import { canRead, fetchItem, type Resource, resourceOf } from './queries';
@@ -29,7 +29,8 @@ function OpenItem({ resource, search }: { resource: Resource; search: URLSearchP
     queryFn: () => locate(resource, view),
     gcTime: 0,
   });
-  if (url.isError) return <ItemError resource={resource} error={url.error} onRetry={url.refetch} />;
+  if (url.isError)
+    return <ItemProblem resource={resource} error={url.error} onRetry={url.refetch} />;
   return <Loaded query={url}>{(to) => <Redirect replace to={to} />}</Loaded>;
 }
 

@@ -3,16 +3,17 @@ import { useEffect, useState } from 'react';
 
 import { api, type Schemas, unwrap } from '../api/client';
 import { errorMessage } from '../api/errors';
+import { invalidate } from '../api/queries';
 import { Button } from '../components/Button';
-import { Dialog } from '../components/Dialog';
+import { Dialog, FormDialog } from '../components/Dialog';
 import { TextField } from '../components/Field';
 import { Meter } from '../components/Meter';
-import { Loading } from '../components/States';
+import { Loaded, Loading } from '../components/States';
 import { Table } from '../components/Table';
 import { formatDateTime, formatNumber } from '../format';
 import { Facts } from '../forms/Forms';
 import { useDebounced } from '../useDebounced';
-import { commonText, formsText, restoreText as text } from '../messages';
+import { changesText, commonText, filesText, formsText, restoreText as text } from '../messages';
 import { LostAccess } from './LostAccess';
 import { refreshFiles } from './queries';
 import { SourceNotice } from './SourceWarning';
@@ -20,20 +21,9 @@ import { SourceNotice } from './SourceWarning';
 type Restore = Schemas['Restore'];
 type Counts = Schemas['RestoreCounts'];
 
-/** The user's newest restores that are searched for one of this folder. */
-const RESTORES_MAX = 5;
 const POLL_MS = 500;
 
-async function fetchLatest(resourceId: string): Promise<Restore | null> {
-  const { jobs } = await unwrap(api.GET('/api/v1/jobs', { params: { query: { limit: 100 } } }));
-  for (const { id } of jobs.filter((job) => job.kind === 'restore').slice(0, RESTORES_MAX)) {
-    const restore = await unwrap(api.GET('/api/v1/restores/{id}', { params: { path: { id } } }));
-    if ((restore.folder_id ?? restore.share_id) === resourceId) return restore;
-  }
-  return null;
-}
-
-function Latest({ restore, onUndo }: { restore: Restore; onUndo: () => void }) {
+function Outcome({ restore, onUndo }: { restore: Restore; onUndo: () => void }) {
   const { job, counts, at } = restore;
   if (!job.finished_at) {
     const { done, total } = job.progress;
@@ -52,7 +42,8 @@ function Latest({ restore, onUndo }: { restore: Restore; onUndo: () => void }) {
     <div className={`notice notice-${tone} row`} role="status">
       <p className="grow">
         {hasSucceeded ? success : (job.error?.message ?? text.stopped)}{' '}
-        {left > 0 && text.incompleteResult(left)} {counts.skipped > 0 && text.skippedHint}
+        {left > 0 && (at ? text.incompleteResult(left) : changesText.kept(filesText.items(left)))}{' '}
+        {at && counts.skipped > 0 && text.skippedHint}
       </p>
       {at && <Button onClick={onUndo}>{commonText.undo}</Button>}
     </div>
@@ -90,6 +81,43 @@ function Preview({ preview }: { preview: Schemas['RestorePreview'] }) {
   );
 }
 
+/** Says what an undo takes back and what it keeps, before it starts. */
+function UndoDialog({ id, onClose }: { id: string; onClose: () => void }) {
+  const params = { path: { id } };
+  const preview = useQuery({
+    queryKey: ['restores', 'undo', id],
+    queryFn: () => unwrap(api.GET('/api/v1/restores/{id}/undo', { params })),
+    gcTime: 0,
+  });
+  const undo = async () => {
+    await api.POST('/api/v1/restores/{id}/undo', { params });
+    await invalidate(['restores', 'of']);
+  };
+  return (
+    <FormDialog
+      title={changesText.undoRestore}
+      submitLabel={commonText.undo}
+      disabled={!preview.data?.undone}
+      onSubmit={undo}
+      onClose={onClose}
+    >
+      <Loaded query={preview}>
+        {({ undone, kept, sample }) => (
+          <>
+            <p>{changesText.undoCount(filesText.items(undone))}</p>
+            {kept > 0 && <p>{changesText.kept(filesText.items(kept))}</p>}
+            <ul className="plain-list small wrap-anywhere">
+              {sample.map((item) => (
+                <li key={item.id}>{item.path}</li>
+              ))}
+            </ul>
+          </>
+        )}
+      </Loaded>
+    </FormDialog>
+  );
+}
+
 /** Previews, starts, follows and undoes the restore of a folder or share. */
 export default function RestoreDialog(props: { id: string; name: string; onClose: () => void }) {
   const { id, name, onClose } = props;
@@ -97,27 +125,31 @@ export default function RestoreDialog(props: { id: string; name: string; onClose
   const settled = useDebounced(typed);
   const at = Number.isNaN(Date.parse(settled)) ? '' : new Date(settled).toISOString();
   const point = { resource_id: id, at };
-  const latest = useQuery({
-    queryKey: ['restores', id],
-    queryFn: () => fetchLatest(id),
+  const [undoing, setUndoing] = useState<string>();
+  const list = useQuery({
+    queryKey: ['restores', 'of', id],
+    queryFn: () => unwrap(api.GET('/api/v1/restores', { params: { query: { resource_id: id } } })),
     staleTime: 0,
-    refetchInterval: ({ state }) => (state.data && !state.data.job.finished_at ? POLL_MS : false),
+    refetchInterval: ({ state }) =>
+      !!state.data?.restores.some(({ job }) => !job.finished_at) && POLL_MS,
   });
+  const { restores = [], earliest } = list.data ?? {};
+  const isTooEarly = !!earliest && Date.parse(at) < Date.parse(earliest);
   const preview = useQuery({
     queryKey: ['restores', id, at],
     queryFn: () => unwrap(api.GET('/api/v1/restores/preview', { params: { query: point } })),
-    enabled: at !== '',
+    enabled: at !== '' && !isTooEarly,
     gcTime: 0,
   });
   const start = useMutation({
-    mutationFn: async (undo: string | null) => {
-      if (undo) await api.POST('/api/v1/restores/{id}/undo', { params: { path: { id: undo } } });
-      else await api.POST('/api/v1/restores', { body: point });
+    mutationFn: async () => {
+      await api.POST('/api/v1/restores', { body: point });
       setTyped('');
-      await latest.refetch();
+      await list.refetch();
     },
   });
-  const restore = latest.data;
+  const restore = restores[0];
+  const shown = restores.filter((one) => one === restore || (one.at && !one.undone_by));
   const finishedAt = restore?.job.finished_at;
   useEffect(() => void refreshFiles(), [finishedAt]);
   const { reverted, moved, undeleted, trashed } = preview.data?.counts ?? {};
@@ -131,7 +163,7 @@ export default function RestoreDialog(props: { id: string; name: string; onClose
         variant="primary"
         busy={start.isPending}
         disabled={!hasWork || typed !== settled || isRunning}
-        onClick={() => start.mutate(null)}
+        onClick={() => start.mutate()}
       >
         {text.submit}
       </Button>
@@ -140,7 +172,10 @@ export default function RestoreDialog(props: { id: string; name: string; onClose
   return (
     <Dialog title={text.title(name)} size="wide" {...{ footer, onClose }}>
       <div className="stack">
-        {restore && <Latest restore={restore} onUndo={() => start.mutate(restore.id)} />}
+        {shown.map((one) => (
+          <Outcome key={one.id} restore={one} onUndo={() => setUndoing(one.id)} />
+        ))}
+        {undoing && <UndoDialog id={undoing} onClose={() => setUndoing(undefined)} />}
         {restore && !isRunning && <LostAccess ids={[restore.id]} />}
         <p className="muted">{text.hint}</p>
         <SourceNotice id={id} />
@@ -149,6 +184,7 @@ export default function RestoreDialog(props: { id: string; name: string; onClose
           step={1}
           label={text.time}
           hint={text.timeHint}
+          error={isTooEarly ? changesText.earliest(formatDateTime(earliest)) : undefined}
           value={typed}
           onChange={(event) => setTyped(event.target.value)}
         />

@@ -9,7 +9,8 @@ import { Dialog } from '../components/Dialog';
 import { toastError } from '../components/Toast';
 import { commonText, filesText } from '../messages';
 import { createStore, useStore } from '../store';
-import { type Item, type Place, ROOT } from './items';
+import { type Item, parentOf, type Place, ROOT } from './items';
+import { canRead, resourceOf } from './queries';
 
 type Source = Schemas['AffectedSource'];
 
@@ -29,11 +30,23 @@ const question = createStore<Question | undefined>(undefined);
 const placeOf = ({ type, name }: Source) => text.places[knownOr(text.places, type, 'smb')](name);
 const describe = (sources: Source[]) => text.join([...new Set(sources.map(placeOf))]);
 
+/** Spares a large selection a request for each hundred items. False unless that is certain. */
+async function hasNoSource(items: Item[]): Promise<boolean> {
+  const folders = new Map(items.map((item) => resourceOf(parentOf(item))).map((it) => [it.id, it]));
+  if (folders.size * IDS_MAX > items.length) return false;
+  const [readable, warning] = await Promise.all([
+    Promise.all([...folders.values()].map(canRead)),
+    fetchSourceWarning([...folders.keys()]),
+  ]);
+  return !warning && readable.every(Boolean);
+}
+
 /** Returns whether to go on with a deletion or a move. It asks only if that reaches a source. */
 export async function confirmRemoval(items: Item[], to?: Place): Promise<boolean> {
   const destination_id = to && (to.folderId === ROOT ? to.shareId : to.folderId);
   const sources: Source[] = [];
   try {
+    if (items.length > IDS_MAX && (await hasNoSource(items))) return true;
     for (let start = 0; start < items.length; start += IDS_MAX) {
       const ids = items.slice(start, start + IDS_MAX).map((item) => item.id);
       const query = { resource_ids: ids.join(), destination_id };

@@ -28,6 +28,16 @@ export function isSamePlace(one: Place, other: Place): boolean {
   return one.shareId === other.shareId && one.folderId === other.folderId;
 }
 
+/** Leaves out the items that are inside a folder of the selection. */
+export function topmost<T extends Item>(items: T[]): T[] {
+  const folders = new Set(items.filter((item) => !isFile(item)).map((it) => it.share_id + it.path));
+  const isInside = (shareId: string, path: string): boolean => {
+    const [above] = splitPath(path);
+    return above !== '' && (folders.has(shareId + above) || isInside(shareId, above));
+  };
+  return folders.size === 0 ? items : items.filter((item) => !isInside(item.share_id, item.path));
+}
+
 export function isFile(item: Item | undefined): item is FileItem {
   return item?.type === 'file';
 }

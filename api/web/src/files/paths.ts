@@ -28,7 +28,6 @@ export function thumbnailUrl(file: FileItem, size: 128 | 256 | 512 = 256): strin
   return `${BASE}/api/v1/files/${file.id}/thumbnail?size=${size}&v=${file.version_id}`;
 }
 
-export function zipUrl({ shareId, folderId }: Place, ids: string[] = []): string {
-  const selection = ids.length > 0 ? `&ids=${ids.join(',')}` : '';
-  return `${BASE}/api/v1/folders/${folderId}/content?share_id=${shareId}${selection}`;
+export function zipUrl({ shareId, folderId }: Place): string {
+  return `${BASE}/api/v1/folders/${folderId}/content?share_id=${shareId}`;
 }

@@ -15,18 +15,7 @@ export const LISTS = ['files', 'list'] as const;
 /** Lists too, but a search can cost money, so only the user's own changes repeat it. */
 export const RESULTS = ['search', 'results'] as const;
 
-/** Stands for all shares of which the user can read only what was shared. */
-export const SHARED = 'shared';
-/** By share and offset. The trash joins all shares, and reads only the changed ones again. */
-export const trashPages = new Map<string, Map<number, Promise<Schemas['TrashList']>>>();
-
-export function forgetTrash(shareId?: string): void {
-  if (shareId) [shareId, SHARED].forEach((location) => trashPages.delete(location));
-  else trashPages.clear();
-}
-
 export async function refreshFiles(): Promise<void> {
-  forgetTrash();
   void invalidate(['quota']);
   void invalidate(['search']);
   await invalidate(['files']);

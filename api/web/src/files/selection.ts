@@ -1,7 +1,8 @@
-import { useRef, useState } from 'react';
+import { useEffect, useRef, useState } from 'react';
 
 import { usePhone } from '../components/phone';
 import { toastError } from '../components/Toast';
+import { createStore } from '../store';
 import type { Item } from './items';
 import type { ItemSource } from './source';
 
@@ -26,6 +27,9 @@ export interface Selection {
   clear: () => void;
 }
 
+/** The ids of the items that are being moved or deleted. A partly loaded list cannot notice that. */
+export const departed = createStore<ReadonlySet<string>>(new Set());
+
 export function useSelection(source: ItemSource): Selection {
   const [chosen, setChosen] = useState<ReadonlyMap<string, Item>>(new Map());
   const [focus, setFocus] = useState({ index: 0, id: '', moves: 0 });
@@ -34,6 +38,13 @@ export function useSelection(source: ItemSource): Selection {
   const anchor = useRef(0);
   const latest = useRef(0);
   const total = source.total ?? 0;
+  useEffect(
+    () =>
+      departed.subscribe(() =>
+        setChosen((before) => new Map([...before].filter(([id]) => !departed.get().has(id)))),
+      ),
+    [],
+  );
 
   // Items and positions change under the selection when other users edit the folder.
   const positions = new Map<string, number>();

@@ -1,7 +1,8 @@
 import { type QueryKey, useQueries, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 
-import { type Item, type Order, type Place } from './items';
+import { fetchFolderSize } from './FolderSize';
+import { isFile, type Item, type Order, type Place } from './items';
 import { fetchChildren, fetchRemaining, type ItemPage, LISTS } from './queries';
 
 /** A list of items of which only the visible part may be loaded. */
@@ -84,6 +85,16 @@ const FOLDER_PAGE = 100;
 /** Folders up to this size are loaded completely, so that typing a name finds any item. */
 const LOADED_MAX = 2000;
 
+/** The server sorts only files by size, because it counts folders on demand. */
+async function sortFolders(items: Item[], order: Order['order']): Promise<Item[]> {
+  const folders = items.filter((item) => !isFile(item));
+  const sized = await Promise.all(
+    folders.map(async (folder) => ({ folder, size: await fetchFolderSize(folder.id) })),
+  );
+  sized.sort((one, other) => (one.size - other.size) * (order === 'asc' ? 1 : -1));
+  return [...sized.map(({ folder }) => folder), ...items.filter(isFile)];
+}
+
 export function useFolderSource(place: Place, sorting: Order): ItemSource {
   const order = { ...sorting, natural: true, client_time: true };
   return useItemSource({
@@ -91,9 +102,13 @@ export function useFolderSource(place: Place, sorting: Order): ItemSource {
     pageSize: FOLDER_PAGE,
     async fetchPage(offset) {
       const page = await fetchChildren(place, { ...order, offset, limit: FOLDER_PAGE });
-      if (offset > 0 || page.total > LOADED_MAX) return page;
-      const items = await fetchRemaining(place, order, page);
-      return { items, total: items.length };
+      if (offset > 0) return page;
+      const isWhole = page.total <= LOADED_MAX;
+      const listed = isWhole ? await fetchRemaining(place, order, page) : page.items;
+      const hasAllFolders = isWhole || isFile(listed.at(-1));
+      const items =
+        order.sort === 'size' && hasAllFolders ? await sortFolders(listed, order.order) : listed;
+      return { items, total: isWhole ? items.length : page.total };
     },
     async fetchMany(offset, count) {
       const first = await fetchChildren(place, { ...order, offset, limit: Math.min(count, 1000) });

@@ -1,21 +1,24 @@
+// Only the latest action can be undone, and only while its message is on the screen.
 import { toast } from '../components/Toast';
-import { commonText } from '../messages';
+import { commonText, filesText } from '../messages';
 
-const HISTORY_MAX = 20;
-const history: (() => void)[] = [];
+let offer: { reverse: () => Promise<unknown>; dismiss: () => void } | undefined;
+
+export function withdrawUndo(): void {
+  offer?.dismiss();
+  offer = undefined;
+}
 
 /** Reports a finished action, and lets the toast's button or Ctrl+Z reverse it once. */
 export function offerUndo(message: string, reverse: () => Promise<unknown>): void {
-  const undo = () => {
-    if (history.includes(undo)) history.splice(history.indexOf(undo), 1);
-    dismiss();
-    void reverse();
-  };
-  const dismiss = toast(message, { action: { label: commonText.undo, onSelect: undo } });
-  history.push(undo);
-  if (history.length > HISTORY_MAX) history.shift();
+  withdrawUndo();
+  const action = { label: commonText.undo, onSelect: () => void reverse() };
+  offer = { reverse, dismiss: toast(message, { action, onClose: () => (offer = undefined) }) };
 }
 
 export function undoLast(): void {
-  history.at(-1)?.();
+  const reverse = offer?.reverse;
+  withdrawUndo();
+  if (reverse) void reverse();
+  else toast(filesText.nothingToUndo);
 }

@@ -32,9 +32,9 @@ import { RequestDialog } from '../sharing/AskForAccess';
 import { useLinkActions } from '../sharing/useLinkActions';
 import { hasModifier } from '../shell/keys';
 import { useSetParams } from '../shell/params';
-import { createStore } from '../store';
 import { newVersionAction, VersionQuestion } from '../upload/version';
 import type { Crumb } from './Breadcrumbs';
+import { putOnClipboard } from './clipboard';
 import { useEditorAction } from './editor';
 import { isFile, type Item, parentOf, type Place } from './items';
 import { NameDialog } from './NameDialog';
@@ -56,10 +56,6 @@ const OwnNameDialog = lazy(() => import('./OwnNameDialog'));
 const MoveDialog = lazy(() => import('./MoveDialog'));
 export const RestoreDialog = lazy(() => import('./RestoreDialog'));
 export const ShareDialog = lazy(() => import('../sharing/ShareDialog'));
-
-export const clipboard = createStore<{ mode: 'move' | 'copy'; items: Item[] } | undefined>(
-  undefined,
-);
 
 type OpenDialog =
   | { kind: 'rename' | 'ownName' | 'share' | 'request' | 'restore'; item: Item }
@@ -132,9 +128,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
     label: filesText.download,
     icon: Download,
     onSelect: () =>
-      folder && !one && items.length === total
-        ? download(zipUrl(folder))
-        : downloadItems(items, folder),
+      folder && !one && items.length === total ? download(zipUrl(folder)) : downloadItems(items),
   };
   const move: MenuEntry = canDelete && {
     label: filesText.moveTo,
@@ -247,9 +241,9 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
       setDialog({ kind: 'rename', item: one });
     else if ((key === 'Delete' || key === 'Ctrl+Backspace') && canDelete !== false) trash(items);
     else if ((key === 'Ctrl+x' && !isReceived) || key === 'Ctrl+c') {
-      const mode = key === 'Ctrl+x' ? 'move' : 'copy';
-      clipboard.set({ mode, items });
-      toast(filesText.onClipboard[mode](filesText.subject(items.length, items[0]?.name ?? '')));
+      putOnClipboard(key === 'Ctrl+x' ? 'move' : 'copy', items);
+      // The browser's own event follows, and replaces what the system's clipboard has.
+      return false;
     } else return false;
     return true;
   };

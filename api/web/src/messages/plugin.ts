@@ -8,7 +8,8 @@ const TRANSLATED = Object.keys(LANGUAGES).filter((tag) => tag !== 'en');
  * The files that the first screen does not use. Their translations are not in the language's chunk.
  * All four load with the English text, so that no screen has to wait for a second file.
  */
-const WITH_SCREEN = `access apiDocs carried comments conflicts consoleLists installed language links
+const WITH_SCREEN =
+  `access apiDocs carried changes comments conflicts consoleLists installed language links
   notices people preview retained search sharing viewers withheld`.split(/\s+/);
 
 /**

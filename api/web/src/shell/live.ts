@@ -1,11 +1,18 @@
 // Keeps what is on screen current, and the sign-in alive.
 import { BASE } from '../api/base';
-import { confirmTabUser, lockTab, renewSession, type Schemas, sessionExpired } from '../api/client';
+import {
+  confirmTabUser,
+  lockTab,
+  ownChanges,
+  renewSession,
+  type Schemas,
+  sessionExpired,
+} from '../api/client';
 import { offline } from '../api/connection';
-import { invalidate, queryClient } from '../api/queries';
+import { queryClient } from '../api/queries';
+import { bulkJobs, refresh, refreshAll } from '../api/refresh';
 import { fetchSession, sessionChannel } from '../api/session';
 import { toast } from '../components/Toast';
-import { forgetTrash } from '../files/queries';
 import { readLocal, writeLocal } from '../installed/local';
 import { offlineText } from '../messages';
 import {
@@ -19,34 +26,15 @@ import {
 import { refreshOfflineFiles } from '../offline/marks';
 import { uploads } from '../upload/uploads';
 
-const REFRESH_EVERY_MS = 700;
 const RECONNECT_MS = 2000;
 /** Images and downloads cannot repeat a request after a 401, so the sign-in is renewed early. */
 const RENEW_AT_FRACTION = 0.8;
 
-const stale = new Set<string>();
-let isRefreshing = false;
-
-/** Refetches the queries under these keys. Bursts of changes cause one refetch at a time. */
-async function refresh(keys: string[]): Promise<void> {
-  keys.forEach((key) => stale.add(key));
-  if (isRefreshing) return;
-  isRefreshing = true;
-  while (stale.size > 0) {
-    const due = [...stale];
-    stale.clear();
-    await Promise.all(due.map((key) => invalidate([key])));
-    await new Promise((resume) => setTimeout(resume, REFRESH_EVERY_MS));
-  }
-  isRefreshing = false;
-}
-
+/** What a change of a file or folder can affect. Any other event can affect everything. */
 const CONTENT = ['files', 'quota'];
-const EVERYTHING = [...CONTENT, 'shares', 'permissions', 'notices'];
 
 function refreshEverything(): void {
-  forgetTrash();
-  void refresh(EVERYTHING);
+  refreshAll();
   refreshOfflineFiles();
 }
 
@@ -62,18 +50,18 @@ function schedule(action: () => unknown, ms: number): void {
 function listen(): void {
   events?.close();
   // Browsers allow few connections to a host, so hidden tabs give theirs up.
-  if (document.hidden) return;
+  if (document.hidden || bulkJobs.get() > 0) return;
   // With the override, an administrator would be audited for each share in which anything changes.
   events = new EventSource(`${BASE}/api/v1/sync/events?inbox=true&admin_override=false`);
   events.onopen = refreshEverything;
   events.addEventListener('force_sync', refreshEverything);
   // A new conflict changes no file, so only its notice announces it.
-  events.addEventListener('inbox', () => void refresh(['notices', 'files']));
+  events.addEventListener('inbox', refreshAll);
   events.addEventListener('change', ({ data }: MessageEvent<string>) => {
     const change = (JSON.parse(data) as { data: Schemas['Change'] }).data;
     const isAccess = change.resource_type === 'share' || change.change_type === 'permissions';
-    forgetTrash(isAccess ? undefined : change.share_id);
-    void refresh(isAccess ? EVERYTHING : CONTENT);
+    if (isAccess) refreshAll();
+    else void refresh(CONTENT);
     // A new item affects no copy, and a sync client can create thousands of folders.
     if (change.change_type === 'created') return;
     refreshOfflineFiles(change.resource_type === 'file' ? change.resource_id : undefined);
@@ -124,6 +112,8 @@ function recover(): void {
 
 export function startLiveUpdates(user: string): void {
   userId = user;
+  ownChanges.subscribe(refreshAll);
+  bulkJobs.subscribe(listen);
   offline.subscribe(() => offline.get() || recover());
   for (const type of ['online', 'offline']) addEventListener(type, () => void connect());
   void connect();

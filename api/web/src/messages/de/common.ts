@@ -30,16 +30,22 @@ export const commonText = {
     locked: 'Das Element oder etwas darin ist gesperrt. Ein Schloss in der Liste zeigt, von wem.',
     quotaReserved:
       'Offene Uploads belegen den Platz. Warten Sie, oder brechen Sie sie in Ihrem Konto ab.',
-    quotaTooSmall: 'Der Speicher reicht nicht aus. Bitten Sie einen Administrator um mehr.',
+    quotaNames: {
+      user: 'Ihr Kontingent reicht nicht aus.',
+      share: 'Das Kontingent dieses Teamordners reicht nicht aus.',
+      group: 'Das Kontingent der Gruppe, der dieser Teamordner gehört, reicht nicht aus.',
+      tenant: 'Das Kontingent Ihrer Organisation reicht nicht aus.',
+      other: 'Der Speicher reicht nicht aus.',
+    },
+    quotaFree: (free: string, limit: string) => `Frei: ${free} von ${limit}.`,
+    quotaTooSmall: 'Bitten Sie einen Administrator um mehr.',
     spaceNeeded: (size: string) => `Benötigter Platz: ${size}.`,
     quotaOfOwner:
       'Das Kontingent des Eigentümers ist voll. Bitten Sie ihn oder einen Administrator um Platz.',
     quotaOfSponsor:
       'Das Kontingent der Person, die Sie eingeladen hat, ist voll. Bitten Sie sie um Platz.',
     quota:
-      'Der Speicher reicht nicht aus. Leeren Sie den Papierkorb oder bitten Sie einen ' +
-      'Administrator um mehr. ' +
-      'Ihre Dateien in reinen Upload-Ordnern zählen mit: Der Ordnereigentümer kann sie löschen.',
+      'Schaffen Sie Platz oder bitten Sie einen Administrator um mehr. Ihr Konto zeigt, was zählt.',
     unexpected: 'Etwas ist schiefgelaufen. Laden Sie die Seite neu und versuchen Sie es erneut.',
   },
 };

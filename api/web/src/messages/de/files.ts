@@ -99,6 +99,9 @@ export const filesText = {
   moved: (subject: string, folder: string) => `${subject} nach „${folder}“ verschoben.`,
   copied: (subject: string, folder: string) => `${subject} nach „${folder}“ kopiert.`,
   renamed: (name: string) => `In „${name}“ umbenannt.`,
+  nothingToUndo: 'Es gibt nichts rückgängig zu machen.',
+  downloadFailed: 'Der Download wurde nicht gestartet. Versuchen Sie es erneut.',
+  showInTrash: 'Im Papierkorb anzeigen',
   containsUndeletable: 'Der Ordner enthält Elemente, die Sie nicht löschen dürfen.',
   failed: (name: string, others: number, reason: string) =>
     `Fehlgeschlagen für „${name}“` +

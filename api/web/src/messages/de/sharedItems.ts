@@ -17,7 +17,6 @@ export const sharedItemsText = {
     `„${name}“ bleibt in Ihrer Liste: Es ist mit einer Ihrer Gruppen oder mit allen geteilt.`,
   staysInShare:
     'Geteilte Elemente lassen sich nicht in einen anderen Teamordner verschieben, nur kopieren.',
-  trashHint: 'Gelöschte Dateien und Ordner, die mit Ihnen geteilt wurden',
   uploadVersion: 'Neue Version hochladen',
   versionQuestion: (dropped: string, name: string) =>
     `„${dropped}“ als neue Version von „${name}“ hochladen? Der Name und die früheren ` +

@@ -29,14 +29,20 @@ export const commonText = {
     locked: 'It is locked, or contains something locked. A padlock in the list shows by whom.',
     quotaReserved:
       'Your open uploads reserve the space. Wait, or cancel them on your account page.',
-    quotaTooSmall: 'There is not enough storage. Ask an administrator for more.',
+    quotaNames: {
+      user: 'Your quota is not enough.',
+      share: 'The quota of this team folder is not enough.',
+      group: 'The quota of the group that owns this team folder is not enough.',
+      tenant: 'Your organization’s quota is not enough.',
+      other: 'There is not enough storage.',
+    },
+    quotaFree: (free: string, limit: string) => `${free} of ${limit} is free.`,
+    quotaTooSmall: 'Ask an administrator for more.',
     spaceNeeded: (size: string) => `Space needed: ${size}.`,
     quotaOfOwner:
       'The owner’s quota is full. Ask them to free space, or an administrator for more.',
     quotaOfSponsor: 'The quota of the person who invited you is full. Ask them to free space.',
-    quota:
-      'There is not enough storage. Empty the trash, or ask an administrator for more. ' +
-      'Your files in upload-only folders count too: ask the folder’s owner to delete them.',
+    quota: 'Free up space, or ask an administrator for more. Your account page shows what counts.',
     unexpected: 'Something went wrong. Reload the page and try again.',
   },
 };

@@ -98,6 +98,9 @@ export const filesText = {
   moved: (subject: string, folder: string) => `Moved ${subject} to “${folder}”.`,
   copied: (subject: string, folder: string) => `Copied ${subject} to “${folder}”.`,
   renamed: (name: string) => `Renamed to “${name}”.`,
+  nothingToUndo: 'There is nothing to undo.',
+  downloadFailed: 'The download did not start. Try again.',
+  showInTrash: 'Show in trash',
   containsUndeletable: 'It contains items that you cannot delete.',
   failed: (name: string, others: number, reason: string) =>
     `That did not work for “${name}”${others ? ` and ${plural(others, 'other')}` : ''}. ${reason}`,

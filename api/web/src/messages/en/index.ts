@@ -14,6 +14,7 @@ export { bellText } from './bell';
 export { brandText } from './brand';
 export { browsingText } from './browsing';
 export { carriedText } from './carried';
+export { changesText } from './changes';
 export { checklistText } from './checklist';
 export { clusterText, joinTokensText, layoutText, mailServerText } from './cluster';
 export { commentsText } from './comments';

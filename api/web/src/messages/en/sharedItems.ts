@@ -14,7 +14,6 @@ export const sharedItemsText = {
     `“${name}” stays in your list: it is shared with a group of yours, or with everyone.`,
   staysInShare:
     'An item that was shared with you cannot move to another team folder. Copy it instead.',
-  trashHint: 'Deleted files and folders that were shared with you',
   uploadVersion: 'Upload a new version',
   versionQuestion: (dropped: string, name: string) =>
     `Make “${dropped}” the new version of “${name}”? The name and the earlier versions ` + 'stay.',

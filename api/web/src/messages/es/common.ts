@@ -31,14 +31,20 @@ export const commonText = {
       'El elemento o parte de su contenido está bloqueado. Un candado en la lista indica por ' +
       'quién.',
     quotaReserved: 'Tus subidas pendientes reservan el espacio. Espera o cancélalas en tu cuenta.',
-    quotaTooSmall: 'No hay espacio suficiente. Pide más a un administrador.',
+    quotaNames: {
+      user: 'Tu cuota no es suficiente.',
+      share: 'La cuota de esta carpeta de equipo no es suficiente.',
+      group: 'La cuota del grupo propietario de esta carpeta de equipo no es suficiente.',
+      tenant: 'La cuota de tu organización no es suficiente.',
+      other: 'No hay espacio suficiente.',
+    },
+    quotaFree: (free: string, limit: string) => `Libre: ${free} de ${limit}.`,
+    quotaTooSmall: 'Pide más a un administrador.',
     spaceNeeded: (size: string) => `Espacio necesario: ${size}.`,
     quotaOfOwner:
       'La cuota del propietario está llena. Pídele espacio, o pídelo a un administrador.',
     quotaOfSponsor: 'La cuota de quien te invitó está llena. Pídele que libere espacio.',
-    quota:
-      'No hay suficiente almacenamiento. Vacía la papelera o pide más a un administrador. ' +
-      'Tus archivos en carpetas de solo subida también cuentan: su propietario puede eliminarlos.',
+    quota: 'Libera espacio o pide más a un administrador. Tu cuenta muestra lo que ocupa espacio.',
     unexpected: 'Algo salió mal. Recarga la página y reinténtalo.',
   },
 };

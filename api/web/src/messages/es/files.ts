@@ -104,6 +104,9 @@ export const filesText = {
   moved: (subject: string, folder: string) => `Moviste ${subject} a «${folder}».`,
   copied: (subject: string, folder: string) => `Copiaste ${subject} a «${folder}».`,
   renamed: (name: string) => `Ahora se llama «${name}».`,
+  nothingToUndo: 'No hay nada que deshacer.',
+  downloadFailed: 'La descarga no se inició. Reinténtalo.',
+  showInTrash: 'Mostrar en la papelera',
   containsUndeletable: 'Contiene elementos que no puedes eliminar.',
   failed: (name: string, others: number, reason: string) =>
     'La acción falló para ' +

@@ -15,7 +15,6 @@ export const sharedItemsText = {
     `«${name}» sigue en tu lista: está compartido con uno de tus grupos o con todos.`,
   staysInShare:
     'Un elemento compartido contigo no se puede mover a otra carpeta de equipo. Cópialo.',
-  trashHint: 'Archivos y carpetas eliminados que se habían compartido contigo',
   uploadVersion: 'Subir una nueva versión',
   versionQuestion: (dropped: string, name: string) =>
     `¿Convertir «${dropped}» en la nueva versión de «${name}»? El nombre y las versiones ` +

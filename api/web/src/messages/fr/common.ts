@@ -32,16 +32,21 @@ export const commonText = {
       'indique par qui.',
     quotaReserved:
       'Vos envois en cours réservent l’espace. Patientez ou annulez-les dans votre compte.',
-    quotaTooSmall: 'L’espace est insuffisant. Demandez-en plus à un administrateur.',
+    quotaNames: {
+      user: 'Votre quota est insuffisant.',
+      share: 'Le quota de ce dossier d’équipe est insuffisant.',
+      group: 'Le quota du groupe propriétaire de ce dossier d’équipe est insuffisant.',
+      tenant: 'Le quota de votre organisation est insuffisant.',
+      other: 'L’espace est insuffisant.',
+    },
+    quotaFree: (free: string, limit: string) => `Il reste ${free} sur ${limit}.`,
+    quotaTooSmall: 'Demandez-en plus à un administrateur.',
     spaceNeeded: (size: string) => `Il faut ${size}.`,
     quotaOfOwner:
       'Le quota du propriétaire est plein. Demandez-lui de la place, ou à un administrateur.',
     quotaOfSponsor:
       'Le quota de la personne qui vous a invité est plein. Demandez-lui de libérer de la place.',
-    quota:
-      'Stockage insuffisant. Videz la corbeille ou demandez plus de stockage à un ' +
-      'administrateur. ' +
-      'Vos fichiers dans les dossiers de dépôt comptent : leur propriétaire peut les supprimer.',
+    quota: 'Libérez de la place ou demandez-en à un administrateur. Votre compte montre le détail.',
     unexpected: 'Une erreur est survenue. Actualisez la page et réessayez.',
   },
 };

@@ -107,6 +107,9 @@ export const filesText = {
   copied: (subject: string, folder: string) =>
     `Vous avez copié ${subject} dans «\u00a0${folder}\u00a0».`,
   renamed: (name: string) => `Renommé en «\u00a0${name}\u00a0».`,
+  nothingToUndo: 'Il n’y a rien à annuler.',
+  downloadFailed: 'Le téléchargement n’a pas démarré. Réessayez.',
+  showInTrash: 'Afficher dans la corbeille',
   containsUndeletable: 'Il contient des éléments que vous ne pouvez pas supprimer.',
   failed: (name: string, others: number, reason: string) =>
     'Échec pour ' +

@@ -17,7 +17,6 @@ export const sharedItemsText = {
     `«\u00a0${name}\u00a0» reste dans votre liste, car partagé avec votre groupe ou avec tous.`,
   staysInShare:
     'Un élément partagé avec vous ne peut pas changer de dossier d’équipe. Copiez-le plutôt.',
-  trashHint: 'Les fichiers et dossiers supprimés qui étaient partagés avec vous',
   uploadVersion: 'Importer une nouvelle version',
   versionQuestion: (dropped: string, name: string) =>
     `Faire de «\u00a0${dropped}\u00a0» la nouvelle version de «\u00a0${name}\u00a0»\u00a0? Le nom et les versions ` +

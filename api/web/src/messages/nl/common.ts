@@ -30,15 +30,21 @@ export const commonText = {
     locked: 'Het item of iets erin is vergrendeld. Een slotje in de lijst toont door wie.',
     quotaReserved:
       'Je openstaande uploads reserveren de ruimte. Wacht of annuleer ze op je accountpagina.',
-    quotaTooSmall: 'Er is niet genoeg opslag. Vraag een beheerder om meer.',
+    quotaNames: {
+      user: 'Je quotum is niet genoeg.',
+      share: 'Het quotum van deze teammap is niet genoeg.',
+      group: 'Het quotum van de groep die eigenaar is van deze teammap is niet genoeg.',
+      tenant: 'Het quotum van je organisatie is niet genoeg.',
+      other: 'Er is niet genoeg opslag.',
+    },
+    quotaFree: (free: string, limit: string) => `${free} van ${limit} is vrij.`,
+    quotaTooSmall: 'Vraag een beheerder om meer.',
     spaceNeeded: (size: string) => `Benodigde ruimte: ${size}.`,
     quotaOfOwner:
       'Het quotum van de eigenaar is vol. Vraag de eigenaar of een beheerder om ruimte.',
     quotaOfSponsor:
       'Het quotum van degene die je heeft uitgenodigd is vol. Vraag die persoon om ruimte.',
-    quota:
-      'Er is te weinig opslag. Leeg de prullenbak of vraag een beheerder om meer. ' +
-      'Je bestanden in uploadmappen tellen mee: de eigenaar van de map kan ze verwijderen.',
+    quota: 'Maak ruimte vrij of vraag een beheerder om meer. Je accountpagina toont wat meetelt.',
     unexpected: 'Er ging iets mis. Vernieuw de pagina en probeer het opnieuw.',
   },
 };

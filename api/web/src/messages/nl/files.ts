@@ -98,6 +98,9 @@ export const filesText = {
   moved: (subject: string, folder: string) => `${subject} verplaatst naar ‘${folder}’.`,
   copied: (subject: string, folder: string) => `${subject} gekopieerd naar ‘${folder}’.`,
   renamed: (name: string) => `Hernoemd naar ‘${name}’.`,
+  nothingToUndo: 'Er is niets om ongedaan te maken.',
+  downloadFailed: 'De download is niet gestart. Probeer het opnieuw.',
+  showInTrash: 'Tonen in prullenbak',
   containsUndeletable: 'De map bevat items die je niet mag verwijderen.',
   failed: (name: string, others: number, reason: string) =>
     `Dat is niet gelukt voor ‘${name}’` +

@@ -15,7 +15,6 @@ export const sharedItemsText = {
   cannotLeave: (name: string) =>
     `‘${name}’ blijft in je lijst: het is gedeeld met een van je groepen of met iedereen.`,
   staysInShare: 'Een item dat met je is gedeeld, kan niet naar een andere teammap. Kopieer het.',
-  trashHint: 'Verwijderde bestanden en mappen die met je waren gedeeld',
   uploadVersion: 'Nieuwe versie uploaden',
   versionQuestion: (dropped: string, name: string) =>
     `‘${dropped}’ uploaden als nieuwe versie van ‘${name}’? De naam en de eerdere versies ` +

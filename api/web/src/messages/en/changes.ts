@@ -1,0 +1,23 @@
+export const changesText = {
+  progress: (done: string, total: string) => `Done: ${done} of ${total}`,
+  stopped: (items: string) => `Stopped. Not changed: ${items}.`,
+  unknown: (subject: string) =>
+    `The server did not answer. Check the list to see what became of ${subject}.`,
+  changedSince: 'It was changed in the meantime, so it stays as it is.',
+  notChanged: (items: string) => `Not changed: ${items}`,
+  more: (items: string) => `Not listed: ${items}`,
+  unnamed: 'An item in the trash',
+  undone: (action: string) => `Undone: ${action}`,
+  undoneFor: (subject: string) => `Undone for ${subject}.`,
+  keptUntil: (date: string) => `Kept until ${date}`,
+  find: 'Find by name or path',
+  noMatch: 'Nothing was found in the trash',
+  wholeTrash: 'Show the whole trash',
+  inTrash: (name: string) => `“${name}” in the trash`,
+  purgeWithFolder: 'This can be deleted permanently only together with its folder.',
+  nothingToPurge: 'The trash has nothing that you may delete permanently.',
+  undoRestore: 'Undo this restore?',
+  undoCount: (items: string) => `Back to the state before the restore: ${items}.`,
+  kept: (items: string) => `Kept, because of later changes or missing permissions: ${items}.`,
+  earliest: (time: string) => `The earliest time that can be restored is ${time}.`,
+};
