@@ -245,7 +245,7 @@ test('a quota’s refusal names it, with its figures', async ({
   consoleErrors.allow(/507|413|403/);
   const admin = await createUser({ role: 'tenant_admin' });
   await user.putFiles({ 'a.bin': new Uint8Array(600_000) });
-  await admin.api('POST', '/quotas', { target_type: 'user', target_id: user.id, limit_bytes: 1e6 });
+  await admin.api('PUT', `/quotas/user/${user.id}`, { limit_bytes: 1e6 });
   await user.signIn(page);
   await act(page, 'a.bin', 'Copy');
   await button(page, 'Copy here').click();
@@ -268,11 +268,7 @@ test('a double click creates one app password', async ({ page, user }) => {
     await page.mouse.up({ clickCount });
     await created;
   }
-  const { credentials } = await user.api<{ credentials: unknown[] }>(
-    'GET',
-    '/users/me/app-passwords',
-  );
-  expect(credentials).toHaveLength(1);
+  expect(await user.api('GET', '/users/me/app-passwords')).toMatchObject({ total: 1 });
 });
 
 test('lists sort folders by size, and reveal an item in a large folder', async ({ page, user }) => {
@@ -312,6 +308,6 @@ test('Ctrl+V pastes what was copied last', async ({ page, user, context }) => {
   await expectNames(page, ['a (2).txt', 'a.txt']);
   await copyPicture();
   await page.keyboard.press('Control+v');
-  await expectUploads(page, '1 file uploaded');
+  await expectUploads(page, '1 upload finished');
   expect(await readPaths(user)).toEqual(['/a (2).txt', '/a.txt', '/image.png']);
 });

@@ -1,6 +1,6 @@
 import { act, button, expectNames, item } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
-import { deletionsOf, numberedFiles } from './support/tree';
+import { applyToAll, DELETION, numberedFiles } from './support/tree';
 import type { User } from './support/user';
 
 /** Leaves a file in the trash of "My files", of "Sales" and of "Board", which `user` only reads. */
@@ -71,7 +71,7 @@ test('the trash is filtered, and emptied where the user may', async ({
 test('a large trash is paged, searched and opened', async ({ page, user }) => {
   const files = await user.putFiles({ ...numberedFiles(250), 'Old/Deep/budget.txt': 'x' });
   await user.api('DELETE', `/folders/${(await user.item('/Old')).id}`);
-  await user.api('POST', '/sync/apply', deletionsOf(user.shareId, files.slice(0, 250)));
+  await applyToAll(user, files.slice(0, 250), DELETION);
   const pages: string[] = [];
   page.on('request', (request) => /v1\/trash/.test(request.url()) && pages.push(request.url()));
   await user.signIn(page, '/trash');
@@ -84,7 +84,7 @@ test('a large trash is paged, searched and opened', async ({ page, user }) => {
   await page.getByRole('searchbox', { name: 'Find by name or path' }).fill('deep/BUD');
   await expect(page.locator('.item')).toHaveText([/budget.txt/]);
   await page.getByRole('searchbox', { name: 'Find by name or path' }).fill('old');
-  await page.getByRole('link', { name: 'Old' }).click();
+  await page.getByRole('link', { name: 'Old', exact: true }).click();
   await page.getByRole('link', { name: 'Deep' }).click();
   await expect(page.getByRole('heading', { name: '“Deep” in the trash' })).toBeVisible();
   await checkScreen(page, 'trash-folder');

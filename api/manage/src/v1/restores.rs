@@ -151,7 +151,8 @@ async fn start_restore(
 
 /// List the restores of a folder or share
 ///
-/// Returns the caller's restores and undos of the last seven days, at most 100.
+/// Returns the caller's restores and undos of the last seven days, at most 100. Requires the right
+/// to manage the share.
 #[route(get, path = "/restores", tag = "trash", params(RestoresQuery),
     responses((status = 200, description = "The restores, newest first.", body = RestoreList)))]
 async fn list_restores(
@@ -160,11 +161,13 @@ async fn list_restores(
     Query(query): Query<RestoresQuery>,
 ) -> Result<Json<RestoreList>, ApiError> {
     let target = target("query", &query.resource_id)?;
-    let found = state
-        .ops
-        .query(&call, move |tables, viewer| Ok(undo::restores_of(tables, viewer, target)?));
-    let restores = found.await?.into_iter().map(|(id, row, job)| restore(id, &row, job));
-    Ok(Json(RestoreList::new(restores.collect())))
+    let found = state.ops.query(&call, move |tables, viewer| {
+        let earliest = query::earliest(tables, viewer, &query::authorize(tables, viewer, target)?)?;
+        Ok((undo::restores_of(tables, viewer, target)?, earliest))
+    });
+    let (found, earliest) = found.await?;
+    let restores = found.into_iter().map(|(id, row, job)| restore(id, &row, job));
+    Ok(Json(RestoreList::new(restores.collect(), Time(earliest))))
 }
 
 /// Get a restore

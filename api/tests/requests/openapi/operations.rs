@@ -53,6 +53,7 @@ const SCOPES: &[(&str, &str, &str)] = &[
     ("/admin/partners", "admin:*", "admin:*"),
     ("/admin/tenants/", "partner:admin", "partner:admin"),
     ("/admin/", "tenant:admin", "tenant:admin"),
+    ("/archive", "files:read", "files:read"),
     ("/budgets/", "files:read", "tenant:admin"),
     ("/budgets", "tenant:admin", "tenant:admin"),
     ("/cluster/", "admin:*", "admin:*"),

@@ -154,11 +154,13 @@ pub struct RestoresQuery {
 #[non_exhaustive]
 pub struct RestoreList {
     pub restores: Vec<Restore>,
+    /// The earliest time that can be restored.
+    pub earliest: Time,
 }
 
 impl RestoreList {
-    pub const fn new(restores: Vec<Restore>) -> Self {
-        Self { restores }
+    pub const fn new(restores: Vec<Restore>, earliest: Time) -> Self {
+        Self { restores, earliest }
     }
 }
 

@@ -8,7 +8,7 @@ import type { Page } from '@playwright/test';
 import { button } from '../support/app';
 import { expect, test } from '../support/fixtures';
 import { binary } from '../support/node';
-import { changesOf, deletionsOf, listArchive, numberedFiles, readTree } from '../support/tree';
+import { applyToAll, DELETION, listArchive, numberedFiles, readTree } from '../support/tree';
 import type { Schemas, User } from '../support/user';
 import { type Cost, measure, printRow, sizesFrom, WITHOUT_SEARCH } from './measure';
 
@@ -39,11 +39,6 @@ async function runBulk(user: User, path: string, body: object): Promise<void> {
   expect(results.filter(({ status }) => status !== 'done')).toEqual([]);
 }
 
-async function applyAll(user: User, files: File[], body: (batch: File[]) => object): Promise<void> {
-  for (let first = 0; first < files.length; first += BATCH)
-    await user.api('POST', '/sync/apply', body(files.slice(first, first + BATCH)));
-}
-
 async function selectAll(page: Page, url: string, count: number): Promise<void> {
   await page.goto(url);
   await page.locator('.item').first().waitFor();
@@ -69,15 +64,15 @@ for (const count of SIZES) {
       printRow(`${name} ${count}, web`, cost, baseline);
     };
     const change = (fields: object) => () =>
-      applyAll(program, theirs, (batch) => changesOf(program.shareId, batch, fields));
+      applyToAll(program, theirs, fields);
     const folder = (id?: string | null) => `${node.url}/files/${user.shareId}/${id}`;
     await user.signIn(page);
 
-    // Without the first file, the app cannot ask for the whole folder instead.
     const selected = await measure({ node, browser }, () =>
       selectAll(page, folder(files[0]?.folder_id), count),
     );
     printRow(`open and select ${count}`, selected);
+    // Without the first file, the app cannot ask for the whole folder instead.
     await page
       .locator('.item')
       .first()
@@ -128,7 +123,7 @@ for (const count of SIZES) {
     const restored = [...(await readTree(user)).values()];
     expect(restored.filter(({ parent }) => parent === to.id)).toHaveLength(count);
 
-    await applyAll(user, files, (batch) => deletionsOf(user.shareId, batch));
+    await applyToAll(user, files, DELETION);
     await change({ change_type: 'deleted' })();
     await page.goto(`${node.url}/trash`);
     await button(page, 'Empty trash').waitFor();
@@ -157,7 +152,7 @@ test('the first page of the trash', async ({ page, browser, startNode, createUse
     let shareId = '';
     for (let number = 0; number < shares; number++) {
       const { id } = await user.createShare(`Share ${number}`);
-      await applyAll(user, await fill(user, count, id), (batch) => deletionsOf(id, batch));
+      await applyToAll(user, await fill(user, count, id), DELETION);
       shareId = id;
     }
     await page.context().clearCookies();

@@ -45,17 +45,24 @@ export function numberedFiles(count: number, prefix = '', first = 0): Record<str
   return Object.fromEntries(numbers.map((number) => [`${prefix}f${number}.txt`, number]));
 }
 
-/** Returns a body for `POST /sync/apply` that makes one change to each file. */
-export function changesOf(share_id: string, files: { id: string }[], change: object): object {
-  const changes = files.map(({ id }) => ({
-    ...{ client_ref: id, resource_type: 'file', resource_id: id },
-    ...change,
-  }));
-  return { share_id, device_id: 'tests', changes };
+/** Makes one change to each file as a sync client does, a thousand in a request. */
+export async function applyToAll(
+  user: User,
+  files: Schemas['File'][],
+  change: object,
+): Promise<void> {
+  await user.api('POST', '/sync/devices', { device_id: user.id, device_name: 'Tests' });
+  for (let first = 0; first < files.length; first += 1000) {
+    const changes = files.slice(first, first + 1000).map(({ id }) => ({
+      ...{ client_ref: id, resource_type: 'file', resource_id: id },
+      ...change,
+    }));
+    const body = { share_id: files[0]?.share_id, device_id: user.id, changes };
+    await user.api('POST', '/sync/apply', body);
+  }
 }
 
-export const deletionsOf = (shareId: string, files: { id: string }[]): object =>
-  changesOf(shareId, files, { change_type: 'deleted' });
+export const DELETION = { change_type: 'deleted' };
 
 /** Returns the paths in a downloaded archive, after checking its checksums. */
 export async function listArchive(download: Download): Promise<string[]> {

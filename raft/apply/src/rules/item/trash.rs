@@ -171,7 +171,7 @@ fn restore_item(txn: &mut Txn<'_>, id: ItemId, with_folders: bool) -> Result<Ite
     let keeps_restrictions = !needs_path || restored_path::exposes(txn, &chain, &folder)?;
     match item.state {
         ItemState::Trashed(trashed) => unindex_trash(txn, tenant, id, &item, trashed)?,
-        ItemState::Live | ItemState::Purging => unlist(txn, tenant, id, &item)?,
+        ItemState::Live | ItemState::Purging => take_out(txn, id, &item)?,
     }
     connector::deletions::release(txn, tenant, id)?;
     let old = (item.parent, item.name.clone());
@@ -202,6 +202,16 @@ fn restore_item(txn: &mut Txn<'_>, id: ItemId, with_folders: bool) -> Result<Ite
         super::stand_in::merge(txn, id, &old.1)?;
     }
     super::view(txn, id)
+}
+
+/// Takes an item out of the folder with which it was deleted. The change feed gets its deletion, so
+/// that a restore to an earlier time knows that it was not in the trash then.
+fn take_out(txn: &mut Txn<'_>, id: ItemId, item: &Item) -> Result<(), Abort> {
+    let (tenant, _) = txn.author()?;
+    unlist(txn, tenant, id, item)?;
+    let draft = deletion(txn.reader(), tenant, id, item)?;
+    feed::append(txn, tenant, item.share, draft)?;
+    Ok(())
 }
 
 /// Restores a file whose content is about to be replaced. The deleted content would otherwise be a

@@ -6,7 +6,7 @@
 use node_base::plant::{self, Bug};
 use node_base::{JobId, TenantId, UserId, limits};
 use raft_meta::query;
-use raft_schema::caller::Caller;
+use raft_schema::caller::{Caller, Scope};
 use raft_schema::command::job::BULK_JOB;
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
 use raft_schema::table::bulk::{
@@ -37,6 +37,9 @@ pub(super) fn start(
         return Err(Refusal::invalid("items", Invalid::TooMany { max }).into());
     }
     let caller = txn.user()?.clone();
+    if !caller.scopes.contains(Scope::FilesWrite) {
+        return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
+    }
     let (tenant, user, total) = (caller.tenant, caller.user, tasks.len() as u32);
     let mut state =
         BulkJob { caller, action, started: txn.index, rows, done: 0, total, waits_for: None };

@@ -83,7 +83,11 @@ pub fn root_of(chain: &Chain) -> RestoreRoot {
 }
 
 /// Returns the earliest time to which the chain's target can be restored.
-fn earliest(tables: &dyn Reader, viewer: &Viewer, chain: &Chain) -> Result<Timestamp, TableError> {
+pub fn earliest(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    chain: &Chain,
+) -> Result<Timestamp, TableError> {
     let (tenant, share) = (viewer.tenant(), chain.share_id);
     let row = table::get::<Tenants>(tables, &(tenant,))?;
     let (all, own) = (row.map(|row| row.settings).unwrap_or_default(), &chain.share.settings);
