@@ -50,15 +50,15 @@ test('a rejected welcome mail is reported', async ({ page, smtp, startNode, crea
   await admin.signIn(page, '/admin/users');
   await button(page, 'Add user').click();
   await submit(dialog(page, 'Add user'), 'Add user', {
-    'E-mail addresses': 'unknown@example.com, known@example.com',
+    'E-mail addresses': 'unknown@example.com, ann@example.com',
   });
   await expect(page.getByRole('alert')).toContainText('not delivered to: unknown@example.com.');
   await expect(row(page, 'unknown@example.com')).toContainText('Welcome mail failed');
-  await expect(row(page, /\bknown@example/)).toContainText('Invited');
+  await expect(row(page, 'ann@example.com')).toContainText('Invited');
   await checkScreen(page, 'admin-welcome-failed');
   await page.goto(`${admin.node.url}/admin/audit`);
   await expect(row(page, 'Welcome mail not delivered')).toContainText('unknown@example.com');
-  await expect(row(page, 'Welcome mail sent')).toHaveText([/(?<!un)known@example/]);
+  await expect(row(page, 'Welcome mail sent')).toHaveText([/ann@example/]);
 });
 
 test('imported users get a link, and those without one are marked', async ({
@@ -147,5 +147,6 @@ test('one password in two tenants leads to a choice', async ({
     if (tenant === 'blue') await checkScreen(page, 'sign-in-choice');
     await button(page, tenant).click();
     await expect(page.getByRole('region', { name: 'Profile' })).toContainText(name);
+    await page.close();
   }
 });

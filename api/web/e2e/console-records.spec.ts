@@ -103,11 +103,11 @@ test('the audit log explains an administrator of another tenant', async ({
   const tenant = await operator.api('POST', `/admin/partners/${partner_id}/tenants`, {
     name: 'blue',
   });
-  const password = operator.password;
-  const body = { email: 'bo@blue.example', password };
-  await operator.api('POST', `/admin/tenants/${tenant.id}/administrators`, body);
+  const email = 'bo@blue.example';
+  const path = `/admin/tenants/${tenant.id}/administrators`;
+  const { password } = await operator.api<{ password: string }>('POST', path, { email });
   await page.goto(`${node.url}/admin/audit`);
-  await page.locator('[name=email]').fill(body.email);
+  await page.locator('[name=email]').fill(email);
   await page.locator('[name=password]').fill(password);
   await button(page, 'Sign in').click();
   await expect(row(page, 'Administrator from outside your organization').first()).toBeVisible();

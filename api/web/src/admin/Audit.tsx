@@ -78,6 +78,9 @@ function EventDialog({ event, onClose }: { event: Event; onClose: () => void }) 
       service_account
     ),
   };
+  const payload = { ...event.payload };
+  // The item is the tenant, and this is only its short name.
+  if (resource_id?.startsWith('tnt_') && !payload.old_name) delete payload.name;
   const footer = (
     <>
       <Button onClick={() => narrow({ action })}>{text.sameAction}</Button>
@@ -95,7 +98,7 @@ function EventDialog({ event, onClose }: { event: Event; onClose: () => void }) 
             [text.category, text.categories[event.category]],
             [text.severity, text.severities[event.severity]],
             ...Object.entries(details).filter(([, value]) => value),
-            ...payloadFacts(event.payload),
+            ...payloadFacts(payload),
           ]}
         />
         <details className="disclosure">
