@@ -51,8 +51,16 @@ function refusing(error: unknown): Lookup {
 class Destination {
   private readonly lookups = new Map<string, Lookup>();
   private readonly created = new Map<string, string>();
+  private readonly absent = new Set<string>();
 
   constructor(private readonly place: Place) {}
+
+  /** Returns the outermost folder above a path that is known not to exist. */
+  absentAbove(path: string): string | undefined {
+    for (let end = path.indexOf('/'); end > 0; end = path.indexOf('/', end + 1))
+      if (this.absent.has(path.slice(0, end))) return path.slice(0, end);
+    return undefined;
+  }
 
   async find(path: string): Promise<Item | undefined> {
     const [parent, name] = splitPath(path);
@@ -92,7 +100,10 @@ class Destination {
 
   private async openFolder(path: string): Promise<Lookup> {
     const folder = path === '' ? undefined : await this.find(path);
-    if (path !== '' && folder?.type !== 'folder') return () => Promise.resolve(undefined);
+    if (path !== '' && folder?.type !== 'folder') {
+      this.absent.add(path);
+      return () => Promise.resolve(undefined);
+    }
     const place = { ...this.place, folderId: folder?.id ?? this.place.folderId };
     const first = await fetchChildren(place, { limit: 1000 });
     if (first.total > LISTED_MAX) return this.byName(place);
@@ -193,7 +204,9 @@ async function findClashes(destination: Destination, entries: Entry[], signal: A
   const rivals = new Map<string, { item?: Item; group: Entry[] }>();
   for (const entry of entries) {
     const path = entry.target?.path ?? entry.path;
-    const item = (await find(path).catch(failOnly(entry, signal))) ?? undefined;
+    const item = destination.absentAbove(path)
+      ? undefined
+      : ((await find(path).catch(failOnly(entry, signal))) ?? undefined);
     if (item && entry.isUnread) await readSizes([entry]);
     if (!isOpen(entry)) continue;
     if (entry.isFolder) {
@@ -208,7 +221,7 @@ async function findClashes(destination: Destination, entries: Entry[], signal: A
   }
   const clashes: Clash[] = [];
   for (const { item, group } of rivals.values()) {
-    const exact = group.find(({ path }) => splitPath(path)[1] === item?.name);
+    const exact = item && group.find(({ path }) => splitPath(path)[1] === item.name);
     const holder = item && matched.has(item.id) ? undefined : (exact ?? group[0]);
     for (const entry of group) entry.isNamesake = entry !== holder;
     if (item && holder) clashes.push({ entry: holder, item });
@@ -256,7 +269,7 @@ export async function plan(
   const open = entries.filter((entry) => isOpen(entry) && !postponed.has(entry));
   const above = new Map<string, Reached[]>();
   for (const entry of open) {
-    const [parent] = splitPath(entry.path);
+    const parent = destination.absentAbove(entry.path) ?? splitPath(entry.path)[0];
     const folders =
       above.get(parent) ?? (await persist(signal, () => destination.foldersAbove(entry.path)));
     above.set(parent, folders);
@@ -265,13 +278,15 @@ export async function plan(
     if (id) entry.reaches.push({ id, name: splitPath(entry.path)[1] });
   }
   await confirm();
+  const needsName = (entry: Entry) => entry.isNamesake || decided.has(entry);
+  const rivals = open.some(needsName) ? first?.job.entries : [];
   const taken = new Set(
-    first?.job.entries.flatMap(({ path, target }) => [fold(path), fold(target?.path ?? path)]),
+    rivals?.flatMap(({ path, target }) => [fold(path), fold(target?.path ?? path)]),
   );
 
   const assign = async (entry: Entry) => {
     const target: Target = { path: entry.path, replaces: decided.get(entry), ...entry.target };
-    if (!entry.target && !target.replaces && (entry.isNamesake || decided.has(entry))) {
+    if (!entry.target && !target.replaces && needsName(entry)) {
       let number = 2;
       do target.path = numberedPath(entry.path, number++);
       while (taken.has(fold(target.path)) || (await destination.find(target.path)));
@@ -286,6 +301,11 @@ export async function plan(
   for (const entry of open) {
     // A session is tied to the target that it was opened for.
     if (!entry.target) abandonSession(entry);
-    await persist(signal, () => assign(entry)).catch(failOnly(entry, signal));
+    if (entry.isFolder || entry.size > SMALL_MAX || needsName(entry)) {
+      await persist(signal, () => assign(entry)).catch(failOnly(entry, signal));
+    } else {
+      entry.target ??= { path: entry.path };
+      entry.isRepeat = false;
+    }
   }
 }

@@ -18,6 +18,7 @@ export function splitSystemFiles(picked: Picked[]): { kept: Picked[]; skipped: P
     (at < 0 ? kept : skipped).push(entry);
     if (at > 0) emptied.add(names.slice(0, at).join('/'));
   }
+  if (emptied.size === 0) return { kept, skipped };
   for (const path of [...kept.map((entry) => entry.path), ...emptied]) {
     for (let end = path.indexOf('/'); end > 0; end = path.indexOf('/', end + 1))
       emptied.delete(path.slice(0, end));

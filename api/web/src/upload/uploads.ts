@@ -256,13 +256,22 @@ function createJob(place: Place, picked: Picked[], accepted: Accepted, versionOf
   const fresh = isOffline && !versionOf ? avoidWaitingNames(place, unattached) : unattached;
   const checkedAt = isOffline ? undefined : interruptions.get();
   const job: Job = { id: randomId(), place, entries: [], accepted, checkedAt };
-  job.entries = fresh.map(({ path, file, handle }, index) => {
+  job.entries = fresh.map(({ path, file, handle }, index): Entry => {
     const isFolder = !file && !handle;
     const known = isOffline || index < READ_AT_ONCE ? file : undefined;
     return {
-      ...{ job, index, path, file, handle, versionOf, isFolder, isUnread: !isFolder && !known },
-      ...{ size: known?.size ?? 0, lastModified: known?.lastModified ?? 0 },
-      ...{ status: 'queued' as const, sent: 0 },
+      job,
+      index,
+      path,
+      file,
+      handle,
+      versionOf,
+      isFolder,
+      isUnread: !isFolder && !known,
+      size: known?.size ?? 0,
+      lastModified: known?.lastModified ?? 0,
+      status: 'queued',
+      sent: 0,
     };
   });
   let saved = Promise.resolve(false);
