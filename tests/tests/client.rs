@@ -216,6 +216,27 @@ fn a_full_quota_is_explained_and_freed_by_purging_the_trash() {
 }
 
 #[test]
+fn several_items_are_one_operation_and_each_failure_is_named() {
+    let (_home, _server, ann) = team();
+    for path in ["a", "b", "old/a", "old/deep/c"] {
+        ann.run(&["put", "note", &format!("Team:/{path}")]);
+    }
+    let listed = |path: &str| ann.run(&["ls", path]).output;
+    fails(&ann, "mv Team:/a Team:/b Team:/old", 5, "Team:/a");
+    assert_eq!([listed("Team:/"), listed("Team:/old")], ["a\nold/\n", "a\nb\ndeep/\n"]);
+    ann.run(&words("mv --replace Team:/a Team:/old"));
+    ann.run(&words("cp Team:/old/a Team:/old/b Team:/"));
+    ann.run(&words("rm -r Team:/a Team:/old Team:/old/deep/c"));
+    assert_eq!(listed("Team:/"), "b\n");
+    let restored = ann.run(&words("restore Team:/a Team:/old/deep/c")).output;
+    assert!(restored.contains("restored /old/deep/c\n"), "{restored}");
+    assert_eq!([listed("Team:/old"), listed("Team:/old/deep")], ["deep/\n", "c\n"]);
+    ann.run(&words("trash Team --empty"));
+    assert_eq!(ann.run(&words("trash Team")).output, "");
+    assert_eq!(ann.run(&words("cat Team:/old/deep/c")).output, "hello");
+}
+
+#[test]
 fn put_creates_missing_folders_and_mistakes_get_a_next_step() {
     let (_home, _server, ann) = team();
     ann.run(&words("put ~/note Team:/a/b/c.txt"));

@@ -8,7 +8,7 @@ import { all, failure, names } from './support/all.js';
 import { setUp } from './support/server.js';
 
 test('the client has the methods of the Python package', async () => {
-  const files = ['_async_client', '_admin', '_shares'].map((name) =>
+  const files = ['_async_client', '_admin', '_bulk', '_shares'].map((name) =>
     readFile(`../python/src/scaidrive/${name}.py`, 'utf8'),
   );
   const methods = [...(await Promise.all(files)).join().matchAll(/^ {4}async def ([a-z]\w+)/gm)];
@@ -17,6 +17,22 @@ test('the client has the methods of the Python package', async () => {
     .filter((name) => !(name in Client.prototype));
   // There is no pool to close, and `download` is in `scaidrive/node`.
   expect(missing).toEqual(['close', 'download']);
+});
+
+test('a large selection has a result for each item', async () => {
+  const { client, share, folder } = await setUp();
+  const uploads = Array.from({ length: 250 }, (_, at) => ({
+    content: new Blob(['x']),
+    path: `${at}`,
+  }));
+  const files = [...(await client.uploadMany(uploads, folder)).values()];
+  const target = await client.createFolder('Target', folder);
+  await client.upload(new Blob(['taken']), '249', target);
+  const results = await client.moveMany(files, target);
+  expect(results.flatMap(({ error }) => error?.code ?? [])).toEqual(['NAME_CONFLICT']);
+  await client.deleteMany(files);
+  const restored = await client.restoreMany(await client.trash(share));
+  expect(restored.filter(({ status }) => status === 'done')).toHaveLength(250);
 });
 
 test('items are found, listed, moved, deleted and restored', async () => {

@@ -22,12 +22,14 @@ export function Pager({ offset, size, total, onChange }: PagerProps) {
       </span>
       <IconButton
         icon={ChevronLeft}
+        data-repeats
         label={formsText.previous}
         disabled={offset === 0}
         onClick={() => onChange(offset - size)}
       />
       <IconButton
         icon={ChevronRight}
+        data-repeats
         label={formsText.next}
         disabled={last === total}
         onClick={() => onChange(last)}

@@ -5,7 +5,7 @@ const CONTROLS = 'button, [role=menuitem], .dialog-backdrop';
 /**
  * Drops the second click of a double click, and the repeats of a held Enter key. The second click
  * can also land on a button that the first one has revealed. A control that is meant to be pressed
- * in quick succession, such as "Next", is inside an element with `data-repeats`.
+ * in quick succession, such as "Next", has the attribute `data-repeats`, or is inside one.
  */
 export function ignoreRepeats(): void {
   const drop = (event: Event, selector: string) => {

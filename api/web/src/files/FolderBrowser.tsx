@@ -83,6 +83,7 @@ export function FolderBrowser(props: FolderBrowserProps): ReactNode {
       <div className="row">
         <IconButton
           icon={ArrowLeft}
+          data-repeats
           label={filesText.back}
           disabled={!here}
           onClick={() => go(trail.slice(0, -1))}

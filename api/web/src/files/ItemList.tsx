@@ -99,7 +99,7 @@ function Header(props: ItemListProps) {
         aria-sort={order && (order === 'asc' ? 'ascending' : 'descending')}
       >
         {sort && sorting ? (
-          <button type="button" tabIndex={-1} onClick={() => sorting.onSort(sort)}>
+          <button type="button" tabIndex={-1} data-repeats onClick={() => sorting.onSort(sort)}>
             {text}
             {order && <Arrow size={14} aria-hidden />}
           </button>
