@@ -9,7 +9,7 @@ import type { Schemas } from '../api/client';
 import { Button } from '../components/Button';
 import { ErrorState, Loading } from '../components/States';
 import { type Column, Table } from '../components/Table';
-import { download } from '../files/operations';
+import { download } from '../files/download';
 import { formatDate } from '../format';
 import { accessText as text, commonText, permissionsText, sharingText } from '../messages';
 import { describeAccess, type Permission } from '../sharing/entries';

@@ -9,7 +9,7 @@ import { Button, IconButton } from '../components/Button';
 import { Checkbox } from '../components/Field';
 import { Menu } from '../components/Menu';
 import { toast } from '../components/Toast';
-import { download } from '../files/operations';
+import { download } from '../files/download';
 import { NumberField } from '../forms/Fields';
 import { type Dialogs, EditDialog, runAction } from '../forms/Forms';
 import { formNumber } from '../forms/values';

@@ -8,7 +8,7 @@ import { formText, TextField } from '../components/Field';
 import { Page } from '../components/Page';
 import { EmptyState, Loaded } from '../components/States';
 import { Table } from '../components/Table';
-import { download } from '../files/operations';
+import { download } from '../files/download';
 import { formatBytes, formatDate, formatDateTime } from '../format';
 import {
   actionsColumn,

@@ -17,7 +17,7 @@ import { toast, toastError } from '../components/Toast';
 import { Location } from '../files/columns';
 import { FileIcon } from '../files/FileIcon';
 import { isFile, modifiedAt } from '../files/items';
-import { downloadContent } from '../files/operations';
+import { downloadContent } from '../files/download';
 import { contentUrl, itemUrl } from '../files/paths';
 import { permissionsQuery } from '../files/queries';
 import { commonText, conflictsText, filesText, shellText } from '../messages';

@@ -50,7 +50,8 @@ import { ItemProblem } from './ItemProblem';
 import type { Sorting } from './ItemList';
 import { type Place, ROOT } from './items';
 import { NameDialog } from './NameDialog';
-import { createFolder, download } from './operations';
+import { download } from './download';
+import { createFolder } from './operations';
 import { folderUrl, zipUrl } from './paths';
 import { orderPreference, sortPreference } from './preferences';
 import {

@@ -15,7 +15,8 @@ import { commonText, detailsText, filesText, retainedText } from '../messages';
 import { Author } from '../sharing/Visitor';
 import { useSetParams } from '../shell/params';
 import type { FileItem } from './items';
-import { downloadContent, restoreVersion } from './operations';
+import { downloadContent } from './download';
+import { restoreVersion } from './operations';
 import { contentUrl } from './paths';
 import { permissionsQuery, refreshFiles, useMayRestore } from './queries';
 

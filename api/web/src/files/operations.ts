@@ -102,5 +102,3 @@ export async function setFavorite(resources: Resource[], isFavorite: boolean): P
   }
   await refreshFiles();
 }
-
-export { download, downloadContent, downloadItems } from './download';

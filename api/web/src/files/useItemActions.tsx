@@ -38,7 +38,8 @@ import { putOnClipboard } from './clipboard';
 import { useEditorAction } from './editor';
 import { isFile, type Item, parentOf, type Place } from './items';
 import { NameDialog } from './NameDialog';
-import { download, downloadItems, renameItem, setFavorite, trashItems } from './operations';
+import { download, downloadItems } from './download';
+import { renameItem, setFavorite, trashItems } from './operations';
 import { openUrl, revealUrl, zipUrl } from './paths';
 import {
   canReadQuery,

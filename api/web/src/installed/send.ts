@@ -2,7 +2,7 @@
 import { request } from '../api/client';
 import { toast } from '../components/Toast';
 import type { FileItem } from '../files/items';
-import { download } from '../files/operations';
+import { download } from '../files/download';
 import { contentUrl } from '../files/paths';
 import { commonText, filesText, installedText } from '../messages';
 

@@ -15,7 +15,7 @@ import { Loaded } from '../components/States';
 import { Time } from '../components/Time';
 import { toastError } from '../components/Toast';
 import { FileIcon } from '../files/FileIcon';
-import { download } from '../files/operations';
+import { download } from '../files/download';
 import { revealUrl } from '../files/paths';
 import { itemQuery } from '../files/queries';
 import { formatBytes } from '../format';

@@ -29,7 +29,7 @@ import { FileIcon } from '../files/FileIcon';
 import { type FileItem, isFile } from '../files/items';
 import { kindOf } from '../files/kinds';
 import { rememberOpened } from '../files/opened';
-import { downloadContent } from '../files/operations';
+import { downloadContent } from '../files/download';
 import { contentUrl } from '../files/paths';
 import { itemQuery, permissionsQuery } from '../files/queries';
 import { ShareDialog, shareTarget } from '../files/useItemActions';
@@ -225,9 +225,19 @@ function PreviewDialog({ id, siblings }: PreviewProps) {
   const gestures = { onTap: () => setBare((was) => !was), onSwipe: canStep ? step : undefined };
   const steps = canStep && (
     <>
-      <IconButton icon={ChevronLeft} label={previewText.previous} onClick={() => step(-1)} />
+      <IconButton
+        icon={ChevronLeft}
+        data-repeats
+        label={previewText.previous}
+        onClick={() => step(-1)}
+      />
       <span className="small muted">{previewText.position(at + 1, siblings.length)}</span>
-      <IconButton icon={ChevronRight} label={previewText.next} onClick={() => step(1)} />
+      <IconButton
+        icon={ChevronRight}
+        data-repeats
+        label={previewText.next}
+        onClick={() => step(1)}
+      />
     </>
   );
   return (

@@ -10,7 +10,7 @@ import { Button } from '../../components/Button';
 import { TextField } from '../../components/Field';
 import { Loaded } from '../../components/States';
 import { Table } from '../../components/Table';
-import { download } from '../../files/operations';
+import { download } from '../../files/download';
 import { EditDialog } from '../../forms/Forms';
 import { connectorsText as text } from '../../messages';
 import { type Connector, refreshes, routeOf } from './model';

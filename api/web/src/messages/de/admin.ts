@@ -297,6 +297,7 @@ export const adminText = {
       move: 'Ordner verschieben',
       delete: 'Ordner löschen',
       purge: 'Endgültig löschen',
+      bulk: 'Auswahl von Elementen',
       connector: 'Konnektor ausführen',
       webhooks: 'An Webhooks zustellen',
       directory_sync: 'Verzeichnisse abgleichen',

@@ -277,6 +277,7 @@ export const adminText = {
       move: 'Move a folder',
       delete: 'Delete a folder',
       purge: 'Delete permanently',
+      bulk: 'Selection of items',
       connector: 'Run a connector',
       webhooks: 'Deliver to webhooks',
       directory_sync: 'Sync directories',

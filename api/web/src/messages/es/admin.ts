@@ -295,6 +295,7 @@ export const adminText = {
       move: 'Mover una carpeta',
       delete: 'Eliminar una carpeta',
       purge: 'Eliminar definitivamente',
+      bulk: 'Selección de elementos',
       connector: 'Ejecutar un conector',
       webhooks: 'Enviar a webhooks',
       directory_sync: 'Sincronizar directorios',

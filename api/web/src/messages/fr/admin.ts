@@ -300,6 +300,7 @@ export const adminText = {
       move: 'Déplacer un dossier',
       delete: 'Supprimer un dossier',
       purge: 'Supprimer définitivement',
+      bulk: 'Sélection d’éléments',
       connector: 'Exécuter un connecteur',
       webhooks: 'Envoyer aux webhooks',
       directory_sync: 'Synchroniser les annuaires',

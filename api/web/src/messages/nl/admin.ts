@@ -291,6 +291,7 @@ export const adminText = {
       move: 'Map verplaatsen',
       delete: 'Map verwijderen',
       purge: 'Definitief verwijderen',
+      bulk: 'Selectie van items',
       connector: 'Connector uitvoeren',
       webhooks: 'Afleveren bij webhooks',
       directory_sync: 'Directory’s synchroniseren',

@@ -82,12 +82,14 @@ export function FindBar({ session, hit }: { session: PdfSession; hit?: SearchHit
       </span>
       <IconButton
         icon={ChevronUp}
+        data-repeats
         label={pdfText.previousMatch}
         disabled={!text}
         onClick={() => step(true)}
       />
       <IconButton
         icon={ChevronDown}
+        data-repeats
         label={pdfText.nextMatch}
         disabled={!text}
         onClick={() => step(false)}

@@ -51,9 +51,19 @@ function Zoom({ session }: { session: PdfSession }) {
   useViewerEvent(session, 'scalechanging', () => setScale(viewer.currentScale));
   return (
     <div className="pdf-zoom row">
-      <IconButton icon={ZoomOut} label={pdfText.zoomOut} onClick={() => viewer.decreaseScale()} />
+      <IconButton
+        icon={ZoomOut}
+        data-repeats
+        label={pdfText.zoomOut}
+        onClick={() => viewer.decreaseScale()}
+      />
       <span className="small muted">{percent.format(scale)}</span>
-      <IconButton icon={ZoomIn} label={pdfText.zoomIn} onClick={() => viewer.increaseScale()} />
+      <IconButton
+        icon={ZoomIn}
+        data-repeats
+        label={pdfText.zoomIn}
+        onClick={() => viewer.increaseScale()}
+      />
       <IconButton
         icon={MoveHorizontal}
         label={pdfText.fitWidth}
