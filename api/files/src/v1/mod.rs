@@ -5,6 +5,7 @@ mod archive;
 mod attributes;
 mod batch;
 mod batch_download;
+pub mod bulk;
 mod content;
 mod delta;
 mod entry;
@@ -40,6 +41,7 @@ pub fn routes() -> Routes<FileState> {
         .merge(delta::routes())
         .merge(batch::routes())
         .merge(batch_download::routes())
+        .merge(bulk::routes())
         .merge(sync::routes())
         .merge(search::routes())
         .merge(thumbnails::routes())

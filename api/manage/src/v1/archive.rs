@@ -1,5 +1,6 @@
 //! Downloads a selection from any folders as one ZIP archive.
 
+use api_files::v1::bulk::parse_item;
 use api_http::body_limit::BodyLimit;
 use api_http::error::ApiError;
 use api_http::extract::{Query, read_body};
@@ -14,7 +15,6 @@ use axum::response::Response;
 use http::{HeaderMap, Method};
 use node_base::limits;
 
-use super::bulk::parse_item;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {

@@ -16,7 +16,6 @@ mod backups;
 mod belongings;
 mod brand;
 mod budgets;
-mod bulk;
 mod cluster;
 mod cluster_layout;
 mod comments;
@@ -150,7 +149,6 @@ fn file_routes() -> Routes<ApiState> {
         .merge(comments::routes())
         .merge(api_dav::wopi::api_routes())
         .merge(trash::routes())
-        .merge(bulk::routes())
         .merge(archive::routes())
         .merge(devices::routes())
         .merge(predecessors::routes())

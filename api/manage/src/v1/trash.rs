@@ -1,5 +1,6 @@
 //! Listing, restoring and purging the trash.
 
+use api_files::v1::bulk::{parse_item, started};
 use api_files::v1::place;
 use api_http::error::ApiError;
 use api_http::extract::{Query, bounds, id, invalid_query, path_id};
@@ -23,7 +24,6 @@ use axum::extract::{Path, State};
 use http::StatusCode;
 use node_base::{ShareId, TenantId, limits};
 
-use super::bulk::{parse_item, started};
 use crate::present::item::item;
 use crate::present::seen as present;
 use crate::present::seen::Seen;

@@ -1,6 +1,5 @@
 //! One action on a selection of files and folders.
 
-use api_files::v1::place;
 use api_http::body_limit::BodyLimit;
 use api_http::error::ApiError;
 use api_http::extract::{Query, bounds, path_id};
@@ -23,17 +22,19 @@ use axum::extract::{Path, State};
 use http::StatusCode;
 use node_base::limits;
 
-use crate::state::ApiState;
+use super::place;
+use crate::state::FileState;
 
 const RESULTS_MAX: u32 = 10_000;
 
-pub(crate) fn routes() -> Routes<ApiState> {
+pub(crate) fn routes() -> Routes<FileState> {
     Routes::default()
         .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(start_bulk)))
         .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(get_bulk)))
 }
 
-pub(super) fn parse_item(location: &str, field: &str, text: &str) -> Result<ItemId, ApiError> {
+/// Parses the id of a file or folder.
+pub fn parse_item(location: &str, field: &str, text: &str) -> Result<ItemId, ApiError> {
     let parsed = text.parse().map(ItemId::File).or_else(|_| text.parse().map(ItemId::Folder));
     parsed.map_err(|_| ApiError::invalid(location, &[field], "must be a file or folder id"))
 }
@@ -116,7 +117,7 @@ fn result(row: rows::BulkResult) -> BulkResult {
 
 fn present(progress: BulkProgress) -> Json<BulkOperation> {
     let mut operation = BulkOperation::default();
-    operation.job = progress.job.map(|(id, row)| super::jobs::present(id, row));
+    operation.job = progress.job.map(|(id, row)| crate::present::job::present(id, row));
     operation.total = progress.total;
     operation.results = progress.results.into_iter().map(result).collect();
     operation.undo_action = match progress.action {
@@ -129,7 +130,7 @@ fn present(progress: BulkProgress) -> Json<BulkOperation> {
 }
 
 /// Returns the response to the request that has started an operation.
-pub(super) fn started(progress: BulkProgress) -> (StatusCode, Json<BulkOperation>) {
+pub fn started(progress: BulkProgress) -> (StatusCode, Json<BulkOperation>) {
     let status = if progress.job.is_some() { StatusCode::ACCEPTED } else { StatusCode::OK };
     (status, present(progress))
 }
@@ -147,7 +148,7 @@ pub(super) fn started(progress: BulkProgress) -> (StatusCode, Json<BulkOperation
     ),
 )]
 async fn start_bulk(
-    State(state): State<ApiState>,
+    State(state): State<FileState>,
     AuthenticatedJson(call, body): AuthenticatedJson<BulkRequest, { BodyLimit::JsonList as usize }>,
 ) -> Result<(StatusCode, Json<BulkOperation>), ApiError> {
     if call.if_revision.is_some() {
@@ -165,7 +166,7 @@ async fn start_bulk(
 #[route(get, path = "/bulk/{id}", tag = "files", params(("id" = String, Path), BulkQuery),
     responses((status = 200, description = "The job and its results.", body = BulkOperation)))]
 async fn get_bulk(
-    State(state): State<ApiState>,
+    State(state): State<FileState>,
     Path(id): Path<String>,
     Authenticated(call): Authenticated,
     Query(query): Query<BulkQuery>,
