@@ -5,9 +5,13 @@ import { invalidate, queryClient } from './queries';
 /** A dialog that has made a change closes first, so that it does not ask for what is gone. */
 const SETTLE_MS = 250;
 const PAUSE_MS = 450;
+const UPLOAD_PAUSE_MS = 3000;
 
 /** Counts the large operations that run. Their thousands of changes cause one refresh at the end. */
 export const bulkJobs = createStore(0);
+
+/** Set while a large tree is uploaded. It can take hours, so refreshes are only slowed down. */
+export const isUploadingMany = createStore(false);
 
 const stale = new Set<string>();
 let isRefreshing = false;
@@ -24,7 +28,7 @@ export async function refresh(keys: string[]): Promise<void> {
     const due = [...stale];
     stale.clear();
     await Promise.all(due.map((key) => invalidate([key], { keepsSnapshots: true })));
-    await sleep(PAUSE_MS);
+    await sleep(isUploadingMany.get() ? UPLOAD_PAUSE_MS : PAUSE_MS);
   }
   isRefreshing = false;
 }
