@@ -149,11 +149,11 @@ test('a refused name, a full quota and an expired sign-in lose no upload', async
   await user.signIn(page);
   await drop(page, [`${root}/a:b.txt`, `${root}/big.bin`]);
   await expectUploads(page, '2 uploads failed');
-  await expect(page.getByText('There is not enough storage.')).toBeVisible();
+  await expect(page.getByText('Your quota is not enough.')).toBeVisible();
   await checkScreen(page, 'uploads-failed');
   await page.reload();
   await expectUploads(page, '2 uploads failed');
-  await expect(page.getByText('There is not enough storage.')).toBeVisible();
+  await expect(page.getByText('Your quota is not enough.')).toBeVisible();
   await setQuota(1e9);
   await button(page, 'Cancel a:b.txt').click();
   await button(page, 'Retry all').click();
