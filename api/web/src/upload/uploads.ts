@@ -1,6 +1,7 @@
 // The upload queue. Entries are mutable, and `revision` tells the panel when to read them again.
 import { randomId } from '../api/client';
 import { offline } from '../api/connection';
+import { isUploadingMany } from '../api/refresh';
 import { toast } from '../components/Toast';
 import { isSamePlace, numberedName, type Place, splitPath } from '../files/items';
 import { refreshFiles } from '../files/queries';
@@ -182,6 +183,7 @@ function advance(): void {
     if (unread.length > 0) void read(job, unread.slice(0, READ_AT_ONCE));
   }
   if (tasks === 0 || saving === undefined) save();
+  isUploadingMany.set(tasks > 0 && jobs.some((job) => job.entries.length > READ_AT_ONCE));
   revision.set(revision.get() + 1);
 }
 
