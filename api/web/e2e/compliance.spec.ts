@@ -24,6 +24,7 @@ test(
     await checkScreen(page, 'restore-preview');
     await button(restore, 'Restore').click();
     await button(restore, 'Undo').click();
+    await submit(dialog(page, 'Undo this restore?'), 'Undo');
     await expect(restore).toContainText('The last restore was undone.');
 
     await page.goto(`${admin.node.url}/admin/legal-holds`);

@@ -129,7 +129,7 @@ test(
     await user.fetch('DELETE', `/files/${late?.id}`);
     await item(page, 'late.txt').waitFor();
     await button(page.getByRole('dialog'), 'Delete permanently').click();
-    await expect(page.getByText('Permanently deleted “Work”.')).toBeVisible();
+    await expect(page.getByText('Permanently deleted 1 item.')).toBeVisible();
     await expect(page.locator('.item')).toHaveText([/late.txt/]);
     await goTo(page, 'My files');
     await expectNames(page, ['a.txt']);
@@ -171,8 +171,15 @@ test('shares, items shared with a reader, and signing out', async ({ page, user,
   await expect(page.getByRole('row', { name: 'Design' })).toContainText('Owner');
   await checkScreen(page, 'shares');
 
-  const readable = () => page.evaluate(() => document.cookie + JSON.stringify(localStorage));
-  expect(await readable()).not.toMatch(/scaidrive_(access|refresh)|eyJ|token/);
+  const [readable = '', receipts = ''] = await page.evaluate(() => {
+    const { 'scaidrive::receipts': receipts, ...others } = { ...localStorage };
+    return [document.cookie + JSON.stringify(others), String(receipts)];
+  });
+  expect(readable).not.toMatch(/scaidrive_(access|refresh)|eyJ|token/);
+  // The receipt for a wipe looks like a token, but opens nothing.
+  const [receipt] = Object.values(JSON.parse(receipts) as Record<string, string>);
+  const headers = { Authorization: `Bearer ${receipt}` };
+  expect((await fetch(`${user.node.url}/api/v1/users/me`, { headers })).status).toBe(401);
   await button(page, 'Account menu').click();
   await choose(page, 'Sign out');
   await expect(page.getByText('You are signed out')).toBeVisible();

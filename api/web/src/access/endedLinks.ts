@@ -1,7 +1,7 @@
 import { api } from '../api/client';
 import { errorMessage } from '../api/errors';
 import { toast } from '../components/Toast';
-import { accessText } from '../messages';
+import { filesText } from '../messages';
 
 /** The links that a restriction disables and the user could keep, by id: true for those kept. */
 export type LinkChoice = Map<string, boolean>;
@@ -11,7 +11,7 @@ export async function enableLinks(ids: Iterable<string>): Promise<void> {
   for (const id of ids)
     await api
       .PATCH('/api/v1/external/links/{id}', { params: { path: { id } }, body: { disabled: false } })
-      .catch((error) => toast(accessText.linkNotKept(errorMessage(error)), { isError: true }));
+      .catch((error) => toast(filesText.linkNotKept(errorMessage(error)), { isError: true }));
 }
 
 /** Call it after the change, which has disabled all of them. */

@@ -7,7 +7,7 @@ const SETTLE_MS = 250;
 const PAUSE_MS = 450;
 const UPLOAD_PAUSE_MS = 3000;
 
-/** Counts the large operations that run. Their thousands of changes cause one refresh at the end. */
+/** Counts the large operations that run. Their many changes cause one refresh at the end. */
 export const bulkJobs = createStore(0);
 
 /** Set while a large tree is uploaded. It can take hours, so refreshes are only slowed down. */

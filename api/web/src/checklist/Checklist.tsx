@@ -1,7 +1,7 @@
 import './checklist.css';
 
 import { Check } from 'lucide-react';
-import { type ReactNode, useEffect, useState } from 'react';
+import { lazy, Suspense, type ReactNode, useEffect, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 
 import { useMe } from '../api/queries';
@@ -15,8 +15,9 @@ import { checklistText as text, shellText } from '../messages';
 import { uploaderTo } from '../upload/checked';
 import { chooseFiles } from '../upload/pick';
 import { useChecklistState } from './preference';
-import { ProfileDialog } from './ProfileDialog';
 import { type Step, type StepName, useSteps } from './steps';
+
+const ProfileDialog = lazy(async () => ({ default: (await import('./ProfileDialog')).ProfileDialog }));
 
 const PAGES: Record<Exclude<StepName, 'profile'>, string> = {
   company: '/admin/settings',
@@ -112,7 +113,7 @@ export function Checklist({ steps, onHide }: { steps: Step[]; onHide?: () => voi
           </li>
         ))}
       </ol>
-      {isEditing && <ProfileDialog onClose={() => setEditing(false)} />}
+      <Suspense>{isEditing && <ProfileDialog onClose={() => setEditing(false)} />}</Suspense>
     </section>
   );
 }

@@ -102,6 +102,7 @@ function Name({
   columns = [],
   note,
 }: ItemProps & { columns?: ItemColumn[]; note?: ReactNode }) {
+  const special = columns.find((column) => column.name)?.name?.(item);
   const name = onOpen ? (
     <a
       className="item-link truncate"
@@ -110,11 +111,11 @@ function Name({
       tabIndex={-1}
       draggable={false}
     >
-      {columns.find((column) => column.name)?.name?.(item) || shownName(item)}
+      {special || shownName(item)}
     </a>
   ) : (
     <span className="truncate" title={item.name}>
-      {item.name}
+      {special || item.name}
     </span>
   );
   if (onOpen && !note) return name;

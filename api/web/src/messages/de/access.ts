@@ -74,7 +74,6 @@ export const accessText = {
   readersOf: (name: string) => `Jeder mit Zugriff auf „${name}“`,
   endedLinks: 'Diese Links werden deaktiviert',
   keepLink: (place: string, name: string) => `Link zu ${place} von ${name} behalten`,
-  linkNotKept: (reason: string) => `Ein Link ist noch deaktiviert. ${reason}`,
   otherEndedLinks: (count: number) => `Links anderer Benutzer: ${count}`,
   linkToHidden: 'Jede Person mit einem Link auf ein eingeschränktes Element',
   anyoneWithLink: (name: string) => `Jeder mit dem Link zu „${name}“`,

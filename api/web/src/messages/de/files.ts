@@ -102,6 +102,7 @@ export const filesText = {
   nothingToUndo: 'Es gibt nichts rückgängig zu machen.',
   downloadFailed: 'Der Download wurde nicht gestartet. Versuchen Sie es erneut.',
   showInTrash: 'Im Papierkorb anzeigen',
+  linkNotKept: (reason: string) => `Ein Link ist noch deaktiviert. ${reason}`,
   containsUndeletable: 'Der Ordner enthält Elemente, die Sie nicht löschen dürfen.',
   failed: (name: string, others: number, reason: string) =>
     `Fehlgeschlagen für „${name}“` +

@@ -72,7 +72,6 @@ export const accessText = {
   readersOf: (name: string) => `Everyone with access to “${name}”`,
   endedLinks: 'These links will be disabled',
   keepLink: (place: string, name: string) => `Keep the link to ${place}, by ${name}`,
-  linkNotKept: (reason: string) => `A link is still disabled. ${reason}`,
   otherEndedLinks: (count: number) => `Links of other users: ${count}`,
   linkToHidden: 'Anyone with a link to a restricted item',
   anyoneWithLink: (name: string) => `Anyone with the link to “${name}”`,

@@ -101,6 +101,7 @@ export const filesText = {
   nothingToUndo: 'There is nothing to undo.',
   downloadFailed: 'The download did not start. Try again.',
   showInTrash: 'Show in trash',
+  linkNotKept: (reason: string) => `A link is still disabled. ${reason}`,
   containsUndeletable: 'It contains items that you cannot delete.',
   failed: (name: string, others: number, reason: string) =>
     `That did not work for “${name}”${others ? ` and ${plural(others, 'other')}` : ''}. ${reason}`,

@@ -73,7 +73,6 @@ export const accessText = {
   readersOf: (name: string) => `Cualquiera con acceso a «${name}»`,
   endedLinks: 'Estos enlaces se desactivarán',
   keepLink: (place: string, name: string) => `Conservar el enlace a ${place}, de ${name}`,
-  linkNotKept: (reason: string) => `Un enlace sigue desactivado. ${reason}`,
   otherEndedLinks: (count: number) => `Enlaces de otros usuarios: ${count}`,
   linkToHidden: 'Cualquiera con un enlace a un elemento restringido',
   anyoneWithLink: (name: string) => `Cualquiera con el enlace a «${name}»`,

@@ -107,6 +107,7 @@ export const filesText = {
   nothingToUndo: 'No hay nada que deshacer.',
   downloadFailed: 'La descarga no se inició. Reinténtalo.',
   showInTrash: 'Mostrar en la papelera',
+  linkNotKept: (reason: string) => `Un enlace sigue desactivado. ${reason}`,
   containsUndeletable: 'Contiene elementos que no puedes eliminar.',
   failed: (name: string, others: number, reason: string) =>
     'La acción falló para ' +

@@ -75,7 +75,6 @@ export const accessText = {
   readersOf: (name: string) => `Toute personne ayant accès à «\u00a0${name}\u00a0»`,
   endedLinks: 'Ces liens seront désactivés',
   keepLink: (place: string, name: string) => `Conserver le lien vers ${place}, de ${name}`,
-  linkNotKept: (reason: string) => `Un lien est toujours désactivé. ${reason}`,
   otherEndedLinks: (count: number) => `Liens d’autres utilisateurs\u00a0: ${count}`,
   linkToHidden: 'Toute personne ayant un lien vers un élément restreint',
   anyoneWithLink: (name: string) => `Toute personne ayant le lien vers «\u00a0${name}\u00a0»`,

@@ -110,6 +110,7 @@ export const filesText = {
   nothingToUndo: 'Il n’y a rien à annuler.',
   downloadFailed: 'Le téléchargement n’a pas démarré. Réessayez.',
   showInTrash: 'Afficher dans la corbeille',
+  linkNotKept: (reason: string) => `Un lien est toujours désactivé. ${reason}`,
   containsUndeletable: 'Il contient des éléments que vous ne pouvez pas supprimer.',
   failed: (name: string, others: number, reason: string) =>
     'Échec pour ' +

@@ -73,7 +73,6 @@ export const accessText = {
   readersOf: (name: string) => `Iedereen met toegang tot ‘${name}’`,
   endedLinks: 'Deze links worden uitgezet',
   keepLink: (place: string, name: string) => `Link naar ${place} van ${name} behouden`,
-  linkNotKept: (reason: string) => `Een link staat nog uit. ${reason}`,
   otherEndedLinks: (count: number) => `Links van andere gebruikers: ${count}`,
   linkToHidden: 'Iedereen met een link naar een beperkt item',
   anyoneWithLink: (name: string) => `Iedereen met de link naar ‘${name}’`,

@@ -101,6 +101,7 @@ export const filesText = {
   nothingToUndo: 'Er is niets om ongedaan te maken.',
   downloadFailed: 'De download is niet gestart. Probeer het opnieuw.',
   showInTrash: 'Tonen in prullenbak',
+  linkNotKept: (reason: string) => `Een link staat nog uit. ${reason}`,
   containsUndeletable: 'De map bevat items die je niet mag verwijderen.',
   failed: (name: string, others: number, reason: string) =>
     `Dat is niet gelukt voor ‘${name}’` +
