@@ -79,6 +79,7 @@ fn parse(
                 Some(OnConflict::Replace) => rows::OnConflict::Replace,
                 _ => rows::OnConflict::Fail,
             },
+            replaces: item.replaces.map(|id| parse_item("body", "replaces", &id)).transpose()?,
             restores: item.restores.map(|id| parse_item("body", "restores", &id)).transpose()?,
             name: item.name,
             ..rows::BulkTask::of(parse_item("body", "id", &item.id)?)

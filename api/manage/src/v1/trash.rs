@@ -184,7 +184,8 @@ struct RestoreItemQuery {
     /// Fails with 412 if the item stayed behind in the trash when its folder moved.
     unless_left_behind: Option<bool>,
     /// For a file that the caller has edited without knowing of its deletion. If another user
-    /// deleted it, its links are disabled. It implies `unless_left_behind`.
+    /// deleted it, its links are disabled. Without `with_folders`, it implies
+    /// `unless_left_behind`.
     for_edit: Option<bool>,
     /// An item in a deleted folder returns to its path, as in a bulk restore.
     with_folders: Option<bool>,
@@ -209,10 +210,10 @@ async fn restore(
 ) -> Result<Tagged<Json<Seen<Item>>>, ApiError> {
     let (files, target) = (state.ops.files(&call), item_id(&kind, &text)?);
     let is_for_edit = query.for_edit == Some(true);
-    let view = if is_for_edit || query.unless_left_behind == Some(true) {
+    let view = if query.with_folders == Some(true) {
+        files.restore_with_folders(target, is_for_edit).await?
+    } else if is_for_edit || query.unless_left_behind == Some(true) {
         files.restore_unless_left_behind(target, is_for_edit).await?
-    } else if query.with_folders == Some(true) {
-        files.restore_with_folders(target).await?
     } else {
         files.restore(target).await?
     };

@@ -37,8 +37,14 @@ impl Files<'_> {
     }
 
     /// Like [`Self::restore`], but an item in a deleted folder returns to its path.
-    pub async fn restore_with_folders(&self, item: ItemId) -> Result<ItemView, OpError> {
-        self.run(Operation::Restore, self.ops.propose(self.call, RestoreWithFolders { item })).await
+    /// For `is_for_edit`, see [`Self::restore_unless_left_behind`].
+    pub async fn restore_with_folders(
+        &self,
+        item: ItemId,
+        is_for_edit: bool,
+    ) -> Result<ItemView, OpError> {
+        let command = RestoreWithFolders { item, is_for_edit };
+        self.run(Operation::Restore, self.ops.propose(self.call, command)).await
     }
 
     /// Like [`Self::restore`], but a precondition fails if a moved folder has left the item behind.

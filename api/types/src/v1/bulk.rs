@@ -46,8 +46,11 @@ pub struct BulkItem {
     pub name: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_conflict: Option<OnConflict>,
+    /// With `replace`, the only file that may be replaced. Another of that name is a conflict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaces: Option<String>,
     /// A revision. If the item has changed since, it fails with `PRECONDITION_FAILED`. For a
-    /// deletion, a change of its contents counts too.
+    /// move or deletion, a change of its contents counts too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unchanged_since: Option<u64>,
     /// A file that is restored from the trash once this item has been moved or deleted.

@@ -71,9 +71,10 @@ commands! {
         RestoreEdited { file: FileId } -> ItemView, feature_level 7, by User,
             escalates_to Nothing, tenant_alive ViaCaller, guests IfPermitted,
             scoped_tokens IfPermitted;
-        /// Like `Restore`, but an item in a deleted folder returns to its path.
-        RestoreWithFolders { item: ItemId } -> ItemView, feature_level 7, by User,
-            escalates_to Nothing, tenant_alive ViaCaller, guests IfPermitted,
+        /// Like `Restore`, but an item in a deleted folder returns to its path. With
+        /// `is_for_edit`, it is otherwise like `RestoreEdited`.
+        RestoreWithFolders { item: ItemId, is_for_edit: bool } -> ItemView, feature_level 7,
+            by User, escalates_to Nothing, tenant_alive ViaCaller, guests IfPermitted,
             scoped_tokens IfPermitted;
     }
 }

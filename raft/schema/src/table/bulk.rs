@@ -50,12 +50,14 @@ pub enum OnConflict {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BulkTask {
     pub item: ItemId,
-    /// The task fails if the item has a later revision. For a deletion, its contents count too.
+    /// The task fails if the item has a later revision. In a move or deletion, its contents count.
     pub unchanged_since: Option<u64>,
     /// The folder or share that a move or copy goes to.
     pub to: Option<Target>,
     pub name: Option<String>,
     pub on_conflict: OnConflict,
+    /// With [`OnConflict::Replace`], the only file that may be replaced.
+    pub replaces: Option<ItemId>,
     /// A file that comes out of the trash once this one has made room for it.
     pub restores: Option<ItemId>,
     /// The selection also has a folder above the item, which stands for it.
@@ -70,6 +72,7 @@ impl BulkTask {
             to: None,
             name: None,
             on_conflict: OnConflict::Fail,
+            replaces: None,
             restores: None,
             is_included: false,
         }

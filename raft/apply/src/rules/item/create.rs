@@ -12,6 +12,7 @@ use super::tree::{
     check_path, destination_of, feed_draft, list_new, new_item, parse_name, record_new_folder,
     require_free,
 };
+use crate::rules::permission::removed;
 use crate::rules::permission::restrict::Age;
 use crate::rules::quota::{self, Delta};
 use crate::rules::save::successor;
@@ -32,18 +33,45 @@ pub(crate) fn insert(
     name: Name,
 ) -> Result<(ItemId, Item), Abort> {
     let ((tenant, _), owner) = (txn.author()?, import::new_owner(txn, above)?);
-    require_free(txn, above, &name, None)?;
-    check_path(txn, above, &name, None)?;
-    super::depth::check_new_folder(txn, above)?;
-    let id = ItemId::Folder(txn.new_id());
-    let mut item = Item { owner, ..new_item(txn, above, name, Body::Folder)? };
-    super::index::insert(txn, tenant, id, &item)?;
-    list_new(txn, tenant, id, &item, policy(above))?;
-    quota::charge(txn, tenant, item.share, owner, Delta { folders: 1, ..Delta::default() })?;
-    feed::append(txn, tenant, item.share, feed_draft(id, &item, ChangeKind::Created))?;
-    record_new_folder(txn, tenant, (id, &item), above)?;
+    let row = Item { owner, ..new_item(txn, above, name, Body::Folder)? };
+    let (id, mut item) = store(txn, above, row, None)?;
     if successor::inherit(txn, id, (above, &item.name), Age::New)? {
         item = raft_schema::table::get::<Items>(txn.reader(), &(tenant, id))?.unwrap_or(item);
     }
+    Ok((id, item))
+}
+
+/// Like [`insert`], for a folder with the owner and the ACL of a deleted one.
+pub(super) fn insert_like(
+    txn: &mut Txn<'_>,
+    above: &Chain,
+    name: Name,
+    (original, row): (ItemId, &Item),
+) -> Result<(ItemId, Item), Abort> {
+    let Item { owner, has_own_entries, inherits, .. } = *row;
+    let item =
+        Item { owner, has_own_entries, inherits, ..new_item(txn, above, name, Body::Folder)? };
+    store(txn, above, item, Some(original))
+}
+
+fn store(
+    txn: &mut Txn<'_>,
+    above: &Chain,
+    item: Item,
+    acl_of: Option<ItemId>,
+) -> Result<(ItemId, Item), Abort> {
+    let (tenant, _) = txn.author()?;
+    require_free(txn, above, &item.name, None)?;
+    check_path(txn, above, &item.name, None)?;
+    super::depth::check_new_folder(txn, above)?;
+    let id = ItemId::Folder(txn.new_id());
+    if let Some(original) = acl_of {
+        removed::copy_acl(txn, tenant, (original, &item), id)?;
+    }
+    super::index::insert(txn, tenant, id, &item)?;
+    list_new(txn, tenant, id, &item, policy(above))?;
+    quota::charge(txn, tenant, item.share, item.owner, Delta { folders: 1, ..Delta::default() })?;
+    feed::append(txn, tenant, item.share, feed_draft(id, &item, ChangeKind::Created))?;
+    record_new_folder(txn, tenant, (id, &item), above)?;
     Ok((id, item))
 }

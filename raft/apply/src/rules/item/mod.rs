@@ -63,9 +63,12 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &ItemCommand) -> Result<CommandOut
         ItemCommand::Delete { item } => trash::delete(txn, *item).map(|()| CommandOutput::Done),
         ItemCommand::Restore { item } => trash::restore(txn, *item).map(CommandOutput::Item),
         ItemCommand::RestoreEdited { file } => {
-            trash::restore_edited(txn, ItemId::File(*file)).map(CommandOutput::Item)
+            trash::restore_edited(txn, ItemId::File(*file), false).map(CommandOutput::Item)
         }
-        ItemCommand::RestoreWithFolders { item } => {
+        ItemCommand::RestoreWithFolders { item, is_for_edit: true } => {
+            trash::restore_edited(txn, *item, true).map(CommandOutput::Item)
+        }
+        ItemCommand::RestoreWithFolders { item, .. } => {
             trash::restore_with_folders(txn, *item).map(CommandOutput::Item)
         }
         ItemCommand::Purge { item } => {

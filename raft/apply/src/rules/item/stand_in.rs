@@ -12,6 +12,7 @@ use raft_schema::table;
 use raft_schema::table::attribute::ItemAttributes;
 use raft_schema::table::item::{Item, ItemId, ItemState, Trashed};
 use raft_schema::table::link::LinksByTarget;
+use raft_schema::table::listing::OwnAcl;
 use raft_schema::table::save::RestrictionOrigins;
 use raft_schema::tables::TableError;
 
@@ -59,7 +60,11 @@ fn is_replaceable(txn: &Txn<'_>, other: ItemId, restored: ItemId) -> Result<bool
         return Ok(false);
     }
     let chain = chain_of(txn, other)?;
-    let has_same_readers = if chain.item().is_some_and(Item::has_own_acl) {
+    let has_same_readers = if chain.item().is_some_and(Item::has_own_acl)
+        && has_same_acl(txn, &chain, &chain_of(txn, restored)?)?
+    {
+        true
+    } else if chain.item().is_some_and(Item::has_own_acl) {
         let origin = table::get::<RestrictionOrigins>(tables, &(tenant, other))?;
         origin.is_some_and(|it| it.is_only_source && it.predecessor == Some(restored))
     } else {
@@ -68,6 +73,16 @@ fn is_replaceable(txn: &Txn<'_>, other: ItemId, restored: ItemId) -> Result<bool
     Ok(has_same_readers
         && table::some::<LinksByTarget>(tables, &(tenant, chain.target()), 1)?.is_empty()
         && !table::has::<ItemAttributes>(tables, &(tenant, other))?)
+}
+
+/// Returns whether two folders have equal ACLs of their own.
+pub(super) fn has_same_acl(txn: &Txn<'_>, one: &Chain, other: &Chain) -> Result<bool, Abort> {
+    let (tenant, _) = txn.author()?;
+    let acl = |chain| -> Result<OwnAcl, Abort> {
+        let (id, item) = leaf(chain)?;
+        Ok(OwnAcl::of(txn.reader(), tenant, id, &item)?)
+    };
+    Ok(acl(one)? == acl(other)?)
 }
 
 /// Moves the contents of a stand-in to `restored`, and removes it. `budget` counts the items.

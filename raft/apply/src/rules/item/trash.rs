@@ -112,13 +112,20 @@ pub(crate) fn deletion(
 }
 
 /// The user who deleted the file expects its links to serve nothing, and least of all new content.
-pub(crate) fn restore_edited(txn: &mut Txn<'_>, id: ItemId) -> Result<ItemView, Abort> {
+/// The deleted content is about to be an old version, which a guest who came later must not get.
+pub(crate) fn restore_edited(
+    txn: &mut Txn<'_>,
+    id: ItemId,
+    with_folders: bool,
+) -> Result<ItemView, Abort> {
     let (tenant, user) = txn.author()?;
-    let state = table::get::<Items>(txn.reader(), &(tenant, id))?.map(|item| item.state);
-    let view = restore(txn, id)?;
-    if matches!(state, Some(ItemState::Trashed(trashed)) if trashed.by != user) {
+    let deletion = Chain::of(txn.reader(), tenant, id)?.and_then(|chain| chain.deletion());
+    let view = restore_item(txn, id, with_folders)?;
+    let Some(deletion) = deletion else { return Ok(view) };
+    if deletion.by != user {
         link::enclosed::on_return(txn, Target::Item(id))?;
     }
+    history::hide_past_if_shared_since(txn, tenant, id, deletion.at)?;
     Ok(view)
 }
 
@@ -164,11 +171,10 @@ fn restore_item(txn: &mut Txn<'_>, id: ItemId, with_folders: bool) -> Result<Ite
     if retained.is_none() {
         second_stage::lost_access::take(txn, (tenant, id))?;
     }
-    let folder = match needs_path {
+    let (folder, keeps_restrictions) = match needs_path {
         true => restored_path::create(txn, &chain, needed(Permission::Create))?,
-        false => restore_folder(txn, &chain, needed(Permission::Create))?,
+        false => (restore_folder(txn, &chain, needed(Permission::Create))?, true),
     };
-    let keeps_restrictions = !needs_path || restored_path::exposes(txn, &chain, &folder)?;
     match item.state {
         ItemState::Trashed(trashed) => unindex_trash(txn, tenant, id, &item, trashed)?,
         ItemState::Live | ItemState::Purging => take_out(txn, id, &item)?,
@@ -190,7 +196,7 @@ fn restore_item(txn: &mut Txn<'_>, id: ItemId, with_folders: bool) -> Result<Ite
     }
     let mut draft = feed_draft(id, &item, ChangeKind::Restored);
     draft.subtree = matches!(id, ItemId::Folder(_));
-    let is_displaced = draft.subtree && item.parent == old.0 && item.name != old.1;
+    let is_displaced = draft.subtree && (item.parent == old.0 || needs_path) && item.name != old.1;
     draft.old = (old != (item.parent, item.name.clone())).then(|| old.clone());
     feed::append(txn, tenant, item.share, draft)?;
     let action = match id {

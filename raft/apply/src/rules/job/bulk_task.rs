@@ -117,7 +117,7 @@ fn load(txn: &mut Txn<'_>, action: BulkAction, task: &BulkTask) -> Result<Chain,
     let Some(revision) = task.unchanged_since else { return Ok(chain) };
     let share = (tenant, chain.share_id);
     if chain.item().is_some_and(|row| row.revision > revision)
-        || (action == BulkAction::Delete
+        || (matches!(action, BulkAction::Move | BulkAction::Delete)
             && tree::has_changes_below(txn.reader(), share, task.item, revision)?)
     {
         return Err(Refusal::PreconditionFailed.into());
@@ -176,6 +176,7 @@ fn make_room(
     let is_old = |row: Item| row.revision < job.started;
     let conflict = name_conflict(txn, other)?;
     if !matches!((task.item, other), (ItemId::File(file), ItemId::File(old)) if file != old)
+        || task.replaces.is_some_and(|meant| meant != other)
         || conflict == (Refusal::NameConflict { item: None })
         || !table::get::<Items>(txn.reader(), &(tenant, other))?.is_some_and(is_old)
     {

@@ -117,13 +117,18 @@ fn paths(tree: &Tree, user: UserId) -> Vec<String> {
 
 /// Makes Bob a contributor who cannot read the folder.
 fn hide_from_bob(tree: &mut Tree, folder: FolderId) {
-    let (share, ann, bob) = (tree.place(None).share, tree.fixture.ann, tree.fixture.bob);
+    let (share, bob) = (tree.place(None).share, tree.fixture.bob);
     tree.fixture.join(share, bob, Role::Contributor);
+    deny_bob(tree, folder, Permission::Read);
+}
+
+fn deny_bob(tree: &mut Tree, folder: FolderId, permission: Permission) {
+    let (ann, bob) = (tree.fixture.ann, tree.fixture.bob);
     let deny = PermissionCommand::AddEntry {
         target: Target::Item(ItemId::Folder(folder)),
         trustee: Trustee::User(bob),
         effect: Effect::Deny,
-        permissions: Permission::Read.into(),
+        permissions: permission.into(),
         applies_to: AppliesTo::ThisAndChildren,
     };
     tree.fixture.run(ann, Command::Permission(deny)).unwrap();
@@ -205,6 +210,38 @@ fn a_restore_returns_to_the_path_with_its_restrictions() {
     assert_eq!(paths(&tree, bob), ["top"]);
     run(&mut tree, ann, BulkAction::Restore, vec![folder(top)], 1);
     assert_eq!((paths(&tree, ann), paths(&tree, bob)), (whole, vec!["top".to_owned()]));
+}
+
+#[test]
+fn a_restored_subfolder_takes_in_its_files_and_keeps_a_denial_of_writes() {
+    let mut tree = Tree::new();
+    let (ann, bob, share) = (tree.fixture.ann, tree.fixture.bob, tree.place(None).share);
+    let top = tree.folder(None, "top");
+    let docs = tree.folder(Some(top), "docs");
+    let [first, _] = [1, 2].map(|n| tree.file(Some(docs), &format!("f{n}"), n));
+    tree.fixture.join(share, bob, Role::Contributor);
+    deny_bob(&mut tree, docs, Permission::Write);
+    let whole = paths(&tree, ann);
+    tree.run(ann, ItemCommand::Delete { item: ItemId::Folder(top) }).unwrap();
+    for task in [file(first), folder(docs), folder(top)] {
+        run(&mut tree, ann, BulkAction::Restore, vec![task], 9);
+        let replace = FileDestination::Replace { file: first, base: None };
+        assert_eq!(tree.commit(bob, replace, 7), Err(Refusal::PermissionDenied));
+    }
+    assert_eq!(paths(&tree, ann), whole);
+    assert!(tree.items().iter().all(|(_, row)| row.inherits));
+}
+
+#[test]
+fn the_undo_of_a_move_leaves_a_folder_with_new_work() {
+    let mut tree = Tree::new();
+    let ann = tree.fixture.ann;
+    let (moved, to) = (tree.folder(None, "moved"), tree.folder(None, "to"));
+    let tasks = vec![into(folder(moved), to, OnConflict::Fail)];
+    let undo = undo_of(&run(&mut tree, ann, BulkAction::Move, tasks, 9));
+    tree.file(Some(moved), "new", 1);
+    let undone = run(&mut tree, ann, BulkAction::Move, undo, 9);
+    assert_eq!(failures(&undone), [Refusal::PreconditionFailed]);
 }
 
 #[test]

@@ -45,7 +45,7 @@ pub(super) fn run(
     Ok(statuses)
 }
 
-pub(crate) fn declare(
+fn declare(
     txn: &mut Txn<'_>,
     share: ShareId,
     declaration: &Declaration,

@@ -41,6 +41,18 @@ pub(super) fn stand_in_key(tenant: TenantId, folder: ItemId) -> NameKey {
     (tenant, Target::Item(folder), "/".to_owned())
 }
 
+/// Records that a new folder takes the place of a deleted one.
+pub(crate) fn note_stand_in(
+    txn: &mut Txn<'_>,
+    tenant: TenantId,
+    folder: ItemId,
+    deleted: ItemId,
+) -> Result<(), TableError> {
+    let former = FormerItem { item: deleted, until: None };
+    add_former(txn, &folder_key(tenant, Target::Item(folder)), former)?;
+    add_former(txn, &stand_in_key(tenant, folder), former)
+}
+
 /// Returns whether a folder was declared to replace `restored`, which may have left the trash.
 pub(crate) fn stands_in_for(
     txn: &Txn<'_>,

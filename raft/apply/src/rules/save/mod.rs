@@ -8,7 +8,7 @@
 //!
 //! Each is decided in the commit of the write. The first two need feature level 3, and the last 7.
 
-pub(crate) mod declare;
+mod declare;
 pub(crate) mod departure;
 pub(crate) mod document;
 pub(crate) mod draft;

@@ -58,11 +58,13 @@ fn is_separator(character: char) -> bool {
 fn parse(text: &str) -> (Vec<Mention<'_>>, usize) {
     let (mut mentions, mut addresses) = (Vec::new(), 0);
     for (at, _) in text.match_indices('@') {
-        if !text[..at].chars().next_back().is_none_or(is_separator) {
+        // As in `cc:@Ann/@Bob`. A web address has that form too, and mentions no one.
+        let before = text[..at].rsplit(is_separator).next().unwrap_or_default();
+        if !(before.is_empty() || (before.ends_with([':', '/']) && !before.contains("://"))) {
             continue;
         }
         let rest = &text[at + 1..];
-        let word = rest.split(is_separator).next().unwrap_or_default();
+        let word = rest.split(|c| c == '/' || is_separator(c)).next().unwrap_or_default();
         let first_word = word.trim_end_matches(|c: char| !c.is_alphanumeric());
         if field::email("text", first_word).is_ok() {
             addresses += 1;
