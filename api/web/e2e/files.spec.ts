@@ -183,7 +183,7 @@ test('shares, items shared with a reader, and signing out', async ({ page, user,
   await button(page, 'Account menu').click();
   await choose(page, 'Sign out');
   await expect(page.getByText('You are signed out')).toBeVisible();
-  expect(await readable()).toBe('{}');
+  expect(await page.evaluate(() => document.cookie + JSON.stringify(localStorage))).toBe('{}');
   await checkScreen(page, 'signed-out');
   expect((await page.request.get('/api/v1/users/me')).status()).toBe(401);
 });

@@ -311,3 +311,40 @@ test('Ctrl+V pastes what was copied last', async ({ page, user, context }) => {
   await expectUploads(page, '1 upload finished');
   expect(await readPaths(user)).toEqual(['/a (2).txt', '/a.txt', '/image.png']);
 });
+
+test('a pasted folder asks only if it has something restricted', async ({
+  page,
+  user,
+  createUser,
+}) => {
+  const colleague = await createUser();
+  const id = await team(user, colleague);
+  await user.putFiles({ 'Open/a.txt': 'a', 'Staff/Pay/may.txt': 'x' }, id);
+  const deny = { principal_type: 'user', principal_id: colleague.id, ace_type: 'deny' };
+  const pay = await user.item('/Staff/Pay', id);
+  await user.api('POST', `/permissions/acl/folder/${pay.id}`, { ...deny, permissions: ['READ'] });
+  await user.signIn(page, `/files/${id}`);
+  const duplicate = async (name: string) => {
+    await item(page, name).click({ position: { x: 400, y: 20 } });
+    await button(page, 'New folder').waitFor();
+    await page.keyboard.press('Control+c');
+    await page.keyboard.press('Control+v');
+  };
+  await duplicate('Open');
+  await expectNames(page, ['Open', 'Open (2)', 'Staff']);
+  await duplicate('Staff');
+  await expect(page.getByRole('dialog')).toContainText('Copies keep no restrictions');
+});
+
+test('a cut item is pasted under the name that it has by then', async ({ page, user }) => {
+  const [file] = await user.putFiles({ 'a.txt': 'a', 'To/a.txt': 'other' });
+  await user.signIn(page);
+  await item(page, 'a.txt').click({ position: { x: 400, y: 20 } });
+  await page.keyboard.press('Control+x');
+  await user.api('PATCH', `/files/${file?.id}`, { name: 'final.txt' });
+  await page.getByRole('link', { name: 'To', exact: true }).click();
+  await expectNames(page, ['a.txt']);
+  await button(page, 'New folder').waitFor();
+  await page.keyboard.press('Control+v');
+  await expectNames(page, ['a.txt', 'final.txt']);
+});

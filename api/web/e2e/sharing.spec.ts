@@ -144,7 +144,7 @@ test('a folder is shared with a colleague and a guest, and others ask for access
   await checkScreen(page, 'sharing-request');
   await button(sharing, 'Approve').click();
   await expect(sharing.getByLabel('Role of Curious Accountant')).toHaveValue('reader');
-  await button(other, 'Try again').click();
+  await other.reload();
   await expect(row(other, 'spring.txt')).toBeVisible();
   await button(other, 'Ask to edit').click();
   await submit(dialog(other, 'Ask to edit'), 'Send request');

@@ -1,5 +1,6 @@
 import { act, button, expectNames, item } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
+import { createLink } from './support/links';
 import { applyToAll, DELETION, numberedFiles } from './support/tree';
 import type { User } from './support/user';
 
@@ -150,4 +151,15 @@ test('a member learns whose items Empty trash includes', async ({ page, user, cr
   const question = page.getByRole('dialog');
   await expect(question).toContainText('In Team, the owner and managers normally can');
   await expect(question).toContainText('This includes 1 item that other people deleted.');
+});
+
+test('a restored file is not open to the link of its deleted folder', async ({ user }) => {
+  const [file] = await user.putFiles({ 'Offers/spring.txt': 'x', 'Offers/old.txt': 'y' });
+  const url = await createLink(user, '/Offers', 'download');
+  const read = async () => (await fetch(url)).text();
+  expect(await read()).toContain('spring.txt');
+  await user.api('DELETE', `/folders/${(await user.item('/Offers')).id}`);
+  await user.api('POST', '/bulk', { action: 'restore', items: [{ id: file?.id }] });
+  expect((await user.item('/Offers/spring.txt')).id).toBe(file?.id);
+  expect(await read()).not.toContain('spring.txt');
 });

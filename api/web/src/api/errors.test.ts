@@ -40,7 +40,7 @@ test('the reason decides, whatever the message says', () => {
   expect(quota({ owner: 'share_owner' })).toBe(errors.quotaOfOwner);
   const figures = { free_bytes: 0, limit_bytes: 1_000_000, needed_bytes: 1536, needs_more: true };
   expect(quota({ level: 'share', ...figures })).toBe(
-    'The quota of this team folder is not enough. 0 B of 1 MB is free. Space needed: ≥ 1.5 kB. ' +
+    'The quota of this location is not enough. 0 B of 1 MB is free. Space needed: ≥ 1.5 kB. ' +
       'Ask an administrator for more.',
   );
   const [code, released] = ['ALREADY_RUNNING', 'It is locked by Ann.'] as const;

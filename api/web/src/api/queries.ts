@@ -4,8 +4,10 @@ import {
   type QueryKey,
   queryOptions,
   useQuery,
+  type UseQueryResult,
   useSuspenseQuery,
 } from '@tanstack/react-query';
+import { useState } from 'react';
 
 import { api, fetchAll, type Schemas, unwrap } from './client';
 import { ApiError } from './errors';
@@ -24,6 +26,13 @@ export const queryClient = new QueryClient({
 
 /** A query with `staleTime: Infinity` shows one moment, such as a preview before a change. */
 const isLive = ({ options }: Query) => (options as { staleTime?: unknown }).staleTime !== Infinity;
+
+/** A query's error. It stays during a refetch, so that a dialog on the error's page stays open. */
+export function useLastError({ error, isPending, errorUpdateCount }: UseQueryResult): Error | null {
+  const [last, setLast] = useState(error);
+  if (error && error !== last) setLast(error);
+  return isPending && errorUpdateCount > 0 ? last : error;
+}
 
 /** Refetches the queries under a key. A first load cannot be restarted, so it is repeated. */
 export async function invalidate(

@@ -3,7 +3,7 @@ import { ArrowLeft, ChevronRight, Ellipsis } from 'lucide-react';
 import { Link, useLocation } from 'wouter';
 
 import { api, unwrap } from '../api/client';
-import { queryClient } from '../api/queries';
+import { queryClient, useLastError } from '../api/queries';
 import { IconButton } from '../components/Button';
 import { Menu } from '../components/Menu';
 import { usePhone } from '../components/phone';
@@ -36,14 +36,14 @@ async function fetchTrail(place: Place): Promise<Crumb[]> {
 
 export function useTrail(place: Place) {
   const shareName = useShareName(place.shareId);
-  const { data = [], error } = useQuery({
+  const query = useQuery({
     queryKey: ['files', 'trail', place.shareId, place.folderId],
     queryFn: () => fetchTrail(place),
   });
-  const trail = data.map((crumb) =>
+  const trail = (query.data ?? []).map((crumb) =>
     crumb.folderId === ROOT ? { ...crumb, name: shareName } : crumb,
   );
-  return { trail, error };
+  return { trail, error: useLastError(query) };
 }
 
 function Ancestor({ crumb }: { crumb: Crumb }) {

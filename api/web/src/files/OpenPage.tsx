@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense } from 'react';
 import { Redirect, useSearchParams } from 'wouter';
 
+import { useLastError } from '../api/queries';
 import { Page } from '../components/Page';
 import { Loaded } from '../components/States';
 import { filesText } from '../messages';
@@ -29,8 +30,8 @@ function OpenItem({ resource, search }: { resource: Resource; search: URLSearchP
     queryFn: () => locate(resource, view),
     gcTime: 0,
   });
-  if (url.isError)
-    return <ItemProblem resource={resource} error={url.error} onRetry={url.refetch} />;
+  const error = useLastError(url);
+  if (error) return <ItemProblem resource={resource} error={error} onRetry={url.refetch} />;
   return <Loaded query={url}>{(to) => <Redirect replace to={to} />}</Loaded>;
 }
 

@@ -140,9 +140,9 @@ export async function runBulk(
 }
 
 export function reasonOf(error: Schemas['BulkError']): string {
-  return error.code === 'PRECONDITION_FAILED'
-    ? text.changedSince
-    : describeError({ ...error, reason: error.reason ?? 'unspecified' }, error.detail);
+  if (error.code === 'PRECONDITION_FAILED') return text.changedSince;
+  if (error.code === 'TRASHED') return text.itemOrFolderTrashed;
+  return describeError({ ...error, reason: error.reason ?? 'unspecified' }, error.detail);
 }
 
 function Failures({ failures }: { failures: Failure[] }) {

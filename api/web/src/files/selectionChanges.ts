@@ -94,7 +94,12 @@ function report<T extends Named>(
     }));
     const undone = (await change(named, { action, items })).done;
     await afterUndo?.();
-    if (undone.length === changed.length) toast(text.undone(message));
+    const renamed = undone.filter(
+      ({ name, result }) => action === 'restore' && (result.name ?? name) !== name,
+    );
+    const names = renamed.map(({ result }) => ({ name: result.name ?? '' }));
+    const note = names.length > 0 ? ` ${text.nameWasTaken(subjectOf(names))}` : '';
+    if (undone.length === changed.length) toast(text.undone(message) + note);
     else if (undone.length > 0) toast(text.undoneFor(subjectOf(undone)));
   });
 }
@@ -148,7 +153,9 @@ export async function restoreItems(items: Schemas['TrashEntry'][]): Promise<stri
 }
 
 export async function purgeItems(items: Item[]): Promise<void> {
-  const { done } = await change(items, { action: 'purge', items: byId(items) }, [LISTS]);
+  const explain: Explain<Item> = (_, { code }) =>
+    Promise.resolve(code === 'TRASHED' ? text.purgeWithFolder : undefined);
+  const { done } = await change(items, { action: 'purge', items: byId(items) }, [LISTS], explain);
   if (done.length > 0) toast(filesText.purged(subjectOf(done)));
 }
 
@@ -225,9 +232,11 @@ export async function moveItems(
     (await confirmRemoval(items, place)) &&
     (await confirmMove(items, place, action, seen));
   if (!isConfirmed) return;
-  const tasks = items.map(({ id, newName }): Schemas['BulkItem'] =>
-    replaced.has(id) ? { id, on_conflict: 'replace' } : { id, name: newName },
-  );
+  // The server numbers the name that an item has by then, and replaces only the file that was shown.
+  const tasks = items.map(({ id, newName }): Schemas['BulkItem'] => {
+    const replaces = replaced.get(id)?.id;
+    return { id, replaces, on_conflict: replaces ? 'replace' : newName ? 'keep_both' : 'fail' };
+  });
   const explain: Explain<Item> = async ({ name }, { code }) =>
     code === 'NAME_CONFLICT' ? (await explainCaseClash(place, name))?.message : undefined;
   const request: Request = { action: 'move', items: tasks, to: resourceOf(place).id };

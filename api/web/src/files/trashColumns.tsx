@@ -50,19 +50,17 @@ function Note({ entry }: { entry: Entry }) {
   const isPhone = usePhone();
   return (
     <span className="item-note muted truncate">
-      {isPhone && entry.deleted_at && (
+      <KeptUntil entry={entry} />
+      {isPhone && (
         <>
-          <Time value={entry.deleted_at} />
           {' · '}
           <Person id={entry.deleted_by} />
-          {' · '}
         </>
       )}
       <span className="trash-location">
-        <Location item={entry} />
         {' · '}
+        <Location item={entry} />
       </span>
-      <KeptUntil entry={entry} />
     </span>
   );
 }

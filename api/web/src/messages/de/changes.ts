@@ -5,6 +5,9 @@ export const changesText = {
   unknown: (subject: string) =>
     `Der Server hat nicht geantwortet. Prüfen Sie das Ergebnis für ${subject} in der Liste.`,
   changedSince: 'Es wurde inzwischen geändert und bleibt daher, wie es ist.',
+  itemOrFolderTrashed: 'Es liegt im Papierkorb, oder der Zielordner liegt dort.',
+  nameWasTaken: (subject: string) =>
+    `Ein Name war vergeben, daher gibt es einen neuen: ${subject}.`,
   notChanged: (items: string) => `Nicht geändert: ${items}`,
   more: (items: string) => `Nicht aufgeführt: ${items}`,
   unnamed: 'Ein Element im Papierkorb',

@@ -32,7 +32,7 @@ export const commonText = {
       'Offene Uploads belegen den Platz. Warten Sie, oder brechen Sie sie in Ihrem Konto ab.',
     quotaNames: {
       user: 'Ihr Kontingent reicht nicht aus.',
-      share: 'Das Kontingent dieses Teamordners reicht nicht aus.',
+      share: 'Das Kontingent dieses Speicherorts reicht nicht aus.',
       group: 'Das Kontingent der Gruppe, der dieser Teamordner gehört, reicht nicht aus.',
       tenant: 'Das Kontingent Ihrer Organisation reicht nicht aus.',
       other: 'Der Speicher reicht nicht aus.',

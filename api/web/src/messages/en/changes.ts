@@ -4,6 +4,8 @@ export const changesText = {
   unknown: (subject: string) =>
     `The server did not answer. Check the list to see what became of ${subject}.`,
   changedSince: 'It was changed in the meantime, so it stays as it is.',
+  itemOrFolderTrashed: 'It, or the folder that it would go to, is in the trash.',
+  nameWasTaken: (subject: string) => `A name was taken, so there is a new one: ${subject}.`,
   notChanged: (items: string) => `Not changed: ${items}`,
   more: (items: string) => `Not listed: ${items}`,
   unnamed: 'An item in the trash',

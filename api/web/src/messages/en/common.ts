@@ -31,7 +31,7 @@ export const commonText = {
       'Your open uploads reserve the space. Wait, or cancel them on your account page.',
     quotaNames: {
       user: 'Your quota is not enough.',
-      share: 'The quota of this team folder is not enough.',
+      share: 'The quota of this location is not enough.',
       group: 'The quota of the group that owns this team folder is not enough.',
       tenant: 'Your organization’s quota is not enough.',
       other: 'There is not enough storage.',

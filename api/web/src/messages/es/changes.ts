@@ -5,6 +5,8 @@ export const changesText = {
   unknown: (subject: string) =>
     `El servidor no respondió. Comprueba en la lista qué pasó con ${subject}.`,
   changedSince: 'Se modificó entretanto, así que se queda como está.',
+  itemOrFolderTrashed: 'Está en la papelera, o lo está la carpeta de destino.',
+  nameWasTaken: (subject: string) => `Un nombre estaba ocupado, así que hay uno nuevo: ${subject}.`,
   notChanged: (items: string) => `Sin cambios: ${items}`,
   more: (items: string) => `No se muestran: ${items}`,
   unnamed: 'Un elemento de la papelera',

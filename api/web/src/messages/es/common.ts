@@ -33,7 +33,7 @@ export const commonText = {
     quotaReserved: 'Tus subidas pendientes reservan el espacio. Espera o cancélalas en tu cuenta.',
     quotaNames: {
       user: 'Tu cuota no es suficiente.',
-      share: 'La cuota de esta carpeta de equipo no es suficiente.',
+      share: 'La cuota de esta ubicación no es suficiente.',
       group: 'La cuota del grupo propietario de esta carpeta de equipo no es suficiente.',
       tenant: 'La cuota de tu organización no es suficiente.',
       other: 'No hay espacio suficiente.',

@@ -5,6 +5,9 @@ export const changesText = {
   unknown: (subject: string) =>
     `Le serveur n’a pas répondu. Vérifiez le résultat pour ${subject} dans la liste.`,
   changedSince: 'Il a été modifié entre-temps et reste donc tel quel.',
+  itemOrFolderTrashed: 'Il est dans la corbeille, ou le dossier de destination s’y trouve.',
+  nameWasTaken: (subject: string) =>
+    `Un nom était pris, il y en a donc un nouveau\u00a0: ${subject}.`,
   notChanged: (items: string) => `Sans modification\u00a0: ${items}`,
   more: (items: string) => `Hors de la liste\u00a0: ${items}`,
   unnamed: 'Un élément de la corbeille',

@@ -34,7 +34,7 @@ export const commonText = {
       'Vos envois en cours réservent l’espace. Patientez ou annulez-les dans votre compte.',
     quotaNames: {
       user: 'Votre quota est insuffisant.',
-      share: 'Le quota de ce dossier d’équipe est insuffisant.',
+      share: 'Le quota de cet emplacement est insuffisant.',
       group: 'Le quota du groupe propriétaire de ce dossier d’équipe est insuffisant.',
       tenant: 'Le quota de votre organisation est insuffisant.',
       other: 'L’espace est insuffisant.',

@@ -5,6 +5,8 @@ export const changesText = {
   unknown: (subject: string) =>
     `De server antwoordde niet. Kijk in de lijst wat er met ${subject} is gebeurd.`,
   changedSince: 'Het is intussen gewijzigd en blijft dus zoals het is.',
+  itemOrFolderTrashed: 'Het staat in de prullenbak, of de doelmap staat daar.',
+  nameWasTaken: (subject: string) => `Een naam was bezet, dus er is een nieuwe: ${subject}.`,
   notChanged: (items: string) => `Niet gewijzigd: ${items}`,
   more: (items: string) => `Niet getoond: ${items}`,
   unnamed: 'Een item in de prullenbak',

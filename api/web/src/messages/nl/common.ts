@@ -32,7 +32,7 @@ export const commonText = {
       'Je openstaande uploads reserveren de ruimte. Wacht of annuleer ze op je accountpagina.',
     quotaNames: {
       user: 'Je quotum is niet genoeg.',
-      share: 'Het quotum van deze teammap is niet genoeg.',
+      share: 'Het quotum van deze locatie is niet genoeg.',
       group: 'Het quotum van de groep die eigenaar is van deze teammap is niet genoeg.',
       tenant: 'Het quotum van je organisatie is niet genoeg.',
       other: 'Er is niet genoeg opslag.',
