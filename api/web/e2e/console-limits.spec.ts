@@ -113,9 +113,9 @@ test('settings name what they delete and end', async ({ page, startNode, createU
   });
   await admin.signIn(page, '/admin/settings');
   const storage = page.getByRole('region', { name: 'Storage' });
-  await fill(storage, { 'Keep trash (days)': '7' });
+  await fill(storage, { 'Keep trash (days)': '0' });
   await button(storage, 'Save').click();
-  await expect(question(page)).toContainText(/more than 7 days.*holds 4 kB/);
+  await expect(question(page)).toContainText(/more than 0 days.*holds 4 kB/);
   await submit(question(page), 'Save anyway');
   await expect(page.getByText('Saved.', { exact: true })).toBeVisible();
   const links = page.getByRole('region', { name: 'External links' });
@@ -126,7 +126,7 @@ test('settings name what they delete and end', async ({ page, startNode, createU
   const { settings } = await admin.api<Schemas['TenantDetails']>('GET', '/admin/tenant');
   // The largest file is shown rounded, and must not change with the form.
   expect(settings).toMatchObject({
-    trash_retention_days: 7,
+    trash_retention_days: 0,
     link_password_required: false,
     max_file_size_bytes: 5 * 2 ** 30,
   });

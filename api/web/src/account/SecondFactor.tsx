@@ -165,12 +165,15 @@ export function SecondFactorPolicy() {
     queryKey: ['second-factor', 'policy'],
     queryFn: () => unwrap(api.GET(path)),
   });
-  const save = (form: FormData) => api.PUT(path, { body: { required: form.has('required') } });
+  const save = async (form: FormData) => {
+    const required = form.has('required');
+    if (required !== query.data?.required) await api.PUT(path, { body: { required } });
+  };
   return (
     <Section card title={text.title} description={text.policyHint}>
       <Loaded query={query}>
         {({ required }) => (
-          <InlineForm refreshes={refreshes} onSubmit={save}>
+          <InlineForm saved={{ required }} refreshes={refreshes} onSubmit={save}>
             <Checkbox name="required" label={text.policy} defaultChecked={required} />
           </InlineForm>
         )}

@@ -71,14 +71,15 @@ function Status({ summary }: { summary: Summary }) {
 }
 
 function Policy({ saved }: { saved: Summary['unscanned_files'] }) {
-  const save = (form: FormData) =>
-    api.PUT('/api/v1/admin/antivirus/policy', {
-      body: { unscanned_files: form.get('unscanned_files') === 'refuse' ? 'refuse' : 'allow' },
-    });
+  const save = async (form: FormData) => {
+    const unscanned_files = form.get('unscanned_files') === 'refuse' ? 'refuse' : 'allow';
+    if (unscanned_files === saved) return;
+    await api.PUT('/api/v1/admin/antivirus/policy', { body: { unscanned_files } });
+  };
   return (
     <Section card title={text.policy} description={text.policyHint}>
-      <InlineForm refreshes={refreshes} onSubmit={save}>
-        <div key={saved} className="choices" role="radiogroup" aria-label={text.policy}>
+      <InlineForm saved={{ unscanned_files: saved }} refreshes={refreshes} onSubmit={save}>
+        <div className="choices" role="radiogroup" aria-label={text.policy}>
           {(['allow', 'refuse'] as const).map((value) => (
             <Checkbox
               key={value}

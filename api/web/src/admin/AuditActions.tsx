@@ -12,7 +12,7 @@ import { toast } from '../components/Toast';
 import { download } from '../files/download';
 import { NumberField } from '../forms/Fields';
 import { type Dialogs, EditDialog, runAction } from '../forms/Forms';
-import { formNumber } from '../forms/values';
+import { changedFields, formNumber } from '../forms/values';
 import { auditTrailText as text } from '../messages';
 import { auditExpiryEffects } from './settingsEffects';
 
@@ -36,7 +36,8 @@ function SettingsDialog(props: { settings: Schemas['AuditSettings']; onClose: ()
   const { settings, onClose } = props;
   const save = (form: FormData) => {
     const retention_days = formNumber(form, 'retention_days');
-    return api.PATCH(SETTINGS, { body: { retention_days, record_reads: form.has('reads') } });
+    const body = changedFields(settings, { retention_days, record_reads: form.has('reads') });
+    return api.PATCH(SETTINGS, { body });
   };
   return (
     <EditDialog

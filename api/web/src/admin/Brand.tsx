@@ -111,6 +111,13 @@ function LogoField({ saved }: { saved: string }) {
 
 function ColorField({ brand }: { brand: Brand }) {
   const [typed, setTyped] = useState<string>();
+  // Once it is saved, the field follows the server again.
+  const [seen, setSeen] = useState(brand.color);
+  if (seen !== brand.color) {
+    setSeen(brand.color);
+    const plain = (value?: string | null) => (value ?? '').trim().replace('#', '').toLowerCase();
+    if ([plain(seen), plain(brand.color)].includes(plain(typed))) setTyped(undefined);
+  }
   const color = typed ?? brand.color ?? '';
   const digits = /^#?([\da-f]{6})$/i.exec(color.trim())?.[1];
   const dark = color.toLowerCase() === brand.color && brand.dark?.accent;
@@ -161,7 +168,11 @@ export function CompanyBrand() {
     <Section card title={text.title} description={text.description}>
       <Loaded query={query}>
         {(brand) => (
-          <InlineForm refreshes={refreshes} onSubmit={(form) => save(owner, brand, form)}>
+          <InlineForm
+            saved={{ name: brand.name }}
+            refreshes={refreshes}
+            onSubmit={(form) => save(owner, brand, form)}
+          >
             <BrandFields brand={brand} />
           </InlineForm>
         )}

@@ -18,6 +18,7 @@ import {
   runAction,
   useDialogs,
 } from '../forms/Forms';
+import { changedFields } from '../forms/values';
 import { adminText, commonText, contentRulesText as text, formsText } from '../messages';
 import { AddButton } from './parts';
 
@@ -39,7 +40,7 @@ function RuleDialog({ rule, onClose }: { rule?: Rule; onClose: () => void }) {
       match_unreadable: form.has('match_unreadable'),
     };
     return rule
-      ? api.PATCH(PATH, { params: { path: { id: rule.id } }, body })
+      ? api.PATCH(PATH, { params: { path: { id: rule.id } }, body: changedFields(rule, body) })
       : api.POST('/api/v1/enterprise/dlp/rules', { body });
   };
   const pattern = {

@@ -12,7 +12,7 @@ import { actionsColumn, EditDialog, RowMenu, runAction, useDialogs } from '../fo
 import { Identity } from '../forms/Identity';
 import { PagedTable } from '../forms/PagedTable';
 import { MultiPicker } from '../forms/Picker';
-import { formOptional } from '../forms/values';
+import { changedFields, formOptional } from '../forms/values';
 import { adminText, commonText, formsText } from '../messages';
 import { DeleteGroupDialog } from './deletions';
 import { AddButton } from './parts';
@@ -28,7 +28,7 @@ function GroupDialog({ group, onClose }: { group?: Group; onClose: () => void })
   const save = (form: FormData) => {
     const body = { name: formText(form, 'name'), description: formOptional(form, 'description') };
     return group
-      ? api.PATCH(PATH, { params: { path: { id: group.id } }, body })
+      ? api.PATCH(PATH, { params: { path: { id: group.id } }, body: changedFields(group, body) })
       : api.POST('/api/v1/admin/groups', { body });
   };
   return (

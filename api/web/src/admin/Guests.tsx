@@ -23,6 +23,7 @@ import {
 import { Identity } from '../forms/Identity';
 import { PagedTable, useFilter } from '../forms/PagedTable';
 import { type Choice, Picker, requireChoice } from '../forms/Picker';
+import { withEdits } from '../forms/values';
 import { useDebounced } from '../useDebounced';
 import { adminText, commonText, formsText, guestsText as text } from '../messages';
 import { filterOptions, NoMatch } from './parts';
@@ -39,14 +40,14 @@ const TONES = { active: 'badge-success', suspended: 'badge-warning', expired: ''
 const refreshes = ['guests', 'users', 'quota'];
 
 function PolicyDialog({ policy, onClose }: { policy: Policy; onClose: () => void }) {
-  const save = (form: FormData) =>
-    api.PUT(POLICY, {
-      body: {
-        idle_days: Number(form.get('idle_days')),
-        invitations_per_sponsor: Number(form.get('invitations_per_sponsor')),
-        invitations_per_tenant: Number(form.get('invitations_per_tenant')),
-      },
-    });
+  const save = async (form: FormData) => {
+    const next = {
+      idle_days: Number(form.get('idle_days')),
+      invitations_per_sponsor: Number(form.get('invitations_per_sponsor')),
+      invitations_per_tenant: Number(form.get('invitations_per_tenant')),
+    };
+    return api.PUT(POLICY, { body: withEdits(policy, next, await unwrap(api.GET(POLICY))) });
+  };
   const field = (name: keyof Policy) => ({ name, defaultValue: policy[name], required: true });
   return (
     <EditDialog
@@ -77,6 +78,7 @@ function SponsorDialog({ guest, onClose }: { guest: Guest; onClose: () => void }
         label={text.sponsor}
         hint={text.sponsorHint}
         only="user"
+        offers={({ isGuest }) => !isGuest}
         value={sponsor}
         onChange={setSponsor}
       />

@@ -20,7 +20,7 @@ import {
   useDialogs,
 } from '../forms/Forms';
 import { PagedTable } from '../forms/PagedTable';
-import { formOptional } from '../forms/values';
+import { changedFields, formOptional } from '../forms/values';
 import {
   adminText,
   commonText,
@@ -70,7 +70,10 @@ function HoldDialog(props: { hold?: Hold; dialogs: Dialogs; onClose: () => void 
   const save = async (form: FormData) => {
     const body = { name: formText(form, 'name'), description: formText(form, 'description') };
     if (hold) {
-      await api.PATCH(`${HOLDS}/{id}`, { params: { path: { id: hold.id } }, body });
+      await api.PATCH(`${HOLDS}/{id}`, {
+        params: { path: { id: hold.id } },
+        body: changedFields(hold, body),
+      });
     } else {
       const created = await unwrap(api.POST(HOLDS, { body }));
       dialogs.open((close) => <ScopeDialog hold={created} onClose={close} />);
@@ -126,9 +129,11 @@ function Scopes({ hold, dialogs }: { hold: Hold; dialogs: Dialogs }) {
         },
         {
           header: text.names,
-          hideOnPhone: true,
-          cell: ({ include_pattern: only, exclude_pattern: except }) =>
-            (only ?? text.allNames) + (except ? text.except(except) : ''),
+          cell: ({ include_pattern: only, exclude_pattern: except }) => (
+            <span className="wrap-anywhere">
+              {(only ?? text.allNames) + (except ? text.except(except) : '')}
+            </span>
+          ),
         },
         {
           ...actionsColumn,

@@ -216,7 +216,13 @@ function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void 
         {result === null && (
           <>
             <p className="muted">{text.hint}</p>
-            <Picker label={text.successor} only="user" value={successor} onChange={setSuccessor} />
+            <Picker
+              label={text.successor}
+              only="user"
+              offers={({ id, isGuest }) => id !== user.id && !isGuest}
+              value={successor}
+              onChange={setSuccessor}
+            />
             <Checkbox
               label={text.revokeLinks}
               hint={text.revokeLinksHint}

@@ -5,6 +5,7 @@ import { Checkbox } from '../components/Field';
 import { Loaded } from '../components/States';
 import { NumberField } from '../forms/Fields';
 import { InlineForm, Section } from '../forms/Forms';
+import { withEdits } from '../forms/values';
 import { adminText } from '../messages';
 
 const text = adminText.settings;
@@ -14,15 +15,18 @@ const EXPIRY_DAYS_MAX = 365;
 export function OfflinePolicy() {
   const queryFn = () => unwrap(api.GET(PATH));
   const query = useQuery({ queryKey: ['offline-policy', 'tenant'], queryFn });
-  const save = (form: FormData) =>
-    api.PUT(PATH, {
-      body: { is_allowed: form.has('is_allowed'), expiry_days: Number(form.get('expiry_days')) },
-    });
+  const save = async (form: FormData) => {
+    const next = {
+      is_allowed: form.has('is_allowed'),
+      expiry_days: Number(form.get('expiry_days')),
+    };
+    return api.PUT(PATH, { body: withEdits(query.data ?? {}, next, await queryFn()) });
+  };
   return (
     <Section card title={text.offline} description={text.offlineHint}>
       <Loaded query={query}>
         {({ is_allowed, expiry_days }) => (
-          <InlineForm refreshes={['offline-policy']} onSubmit={save}>
+          <InlineForm saved={query.data} refreshes={['offline-policy']} onSubmit={save}>
             <Checkbox name="is_allowed" label={text.offlineOn} defaultChecked={is_allowed} />
             <div className="short-field">
               <NumberField

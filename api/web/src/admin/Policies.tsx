@@ -10,7 +10,7 @@ import { NumberField, optionsOf } from '../forms/Fields';
 import { actionsColumn, EditDialog, RowMenu, Section, useDialogs } from '../forms/Forms';
 import { PagedTable } from '../forms/PagedTable';
 import { MultiPicker } from '../forms/Picker';
-import { formList, formNumber, formOptional } from '../forms/values';
+import { changedFields, formList, formNumber, formOptional } from '../forms/values';
 import { adminText, commonText, formsText, providersText as text } from '../messages';
 import type { Provider } from './Providers';
 
@@ -48,7 +48,7 @@ function PolicyDialog(props: { policy?: Policy; providers: Provider[]; onClose: 
       is_enabled: form.has('is_enabled'),
     };
     return policy
-      ? api.PATCH(PATH, { params: { path: { id: policy.id } }, body })
+      ? api.PATCH(PATH, { params: { path: { id: policy.id } }, body: changedFields(policy, body) })
       : api.POST('/api/v1/vectorization/policies', { body });
   };
   const named = providers.map(({ id, name }) => ({ value: id, label: name }));

@@ -7,12 +7,13 @@ import { useMe } from '../api/queries';
 import { Checkbox, Select, TextField } from '../components/Field';
 import { Page } from '../components/Page';
 import { EmptyState, Loaded } from '../components/States';
-import { toast } from '../components/Toast';
+import { toast, toastError } from '../components/Toast';
 import { formatBytes, formatNumber } from '../format';
 import { listNames } from '../forms/effects';
 import { BytesField, NumberField, optionsOf } from '../forms/Fields';
 import {
   actionsColumn,
+  type Dialogs,
   EditDialog,
   Facts,
   InlineForm,
@@ -24,13 +25,20 @@ import {
 import { Identity, Name } from '../forms/Identity';
 import { PagedTable } from '../forms/PagedTable';
 import { StorageChart, UsageMeter } from '../forms/Usage';
-import { formBytes, formNumber, formOptional } from '../forms/values';
+import { changedFields, formBytes, formNumber, formOptional } from '../forms/values';
 import { adminText, commonText, effectsText, formsText } from '../messages';
 import { withCompanyName } from './companyName';
 import { groupSharesQuery } from './groupShares';
 import { type LimitTarget, readThresholds, ThresholdFields, useTargetFields } from './limits';
 import { AddButton } from './parts';
-import { defaultQuotaEffects, paramsOf, quotaEffects, quotasQuery } from './quotaEffects';
+import {
+  defaultQuotaEffects,
+  findExcessOverDefault,
+  hasGrace,
+  paramsOf,
+  quotaEffects,
+  quotasQuery,
+} from './quotaEffects';
 import { LIMIT_SETTERS, useActsAs } from './roles';
 
 type Quota = Schemas['QuotaSummary'];
@@ -38,6 +46,8 @@ type Quota = Schemas['QuotaSummary'];
 const text = adminText.quotas;
 const PATH = '/api/v1/quotas/{target_type}/{target_id}';
 const TOP_USERS = 6;
+const GRACE_DAYS = 7;
+const GRACE_PERCENT = 10;
 const refreshes = ['quota', 'users', 'shares'];
 
 const quotaDefaultsQuery = queryOptions({
@@ -70,13 +80,13 @@ function EnforcementFields({ quota }: { quota?: Quota }) {
             name="grace_period_days"
             label={text.graceDays}
             min={0}
-            defaultValue={quota?.grace_period_days ?? 7}
+            defaultValue={quota?.grace_period_days ?? GRACE_DAYS}
           />
           <NumberField
             name="grace_extra_percent"
             label={text.graceExtra}
             min={0}
-            defaultValue={quota?.grace_extra_percent ?? 10}
+            defaultValue={quota?.grace_extra_percent ?? GRACE_PERCENT}
           />
         </div>
       )}
@@ -130,7 +140,13 @@ export function QuotaDialog(props: { target?: LimitTarget; quota?: Quota; onClos
     quotaEffects({
       target: targets.read(),
       limit: formBytes(form, 'limit_bytes') ?? 0,
-      isSoft: form.get('limit_type') === 'soft',
+      terms: {
+        limit_type: form.get('limit_type') === 'soft' ? 'soft' : 'hard',
+        grace_period_days:
+          formNumber(form, 'grace_period_days') ?? quota?.grace_period_days ?? GRACE_DAYS,
+        grace_extra_percent:
+          formNumber(form, 'grace_extra_percent') ?? quota?.grace_extra_percent ?? GRACE_PERCENT,
+      },
       isEdit: quota !== undefined,
       isExempt: form.has('exempt'),
     });
@@ -143,12 +159,12 @@ export function QuotaDialog(props: { target?: LimitTarget; quota?: Quota; onClos
       grace_extra_percent: formNumber(form, 'grace_extra_percent'),
       ...readThresholds(form),
     };
-    const saved = await unwrap(api.PUT(PATH, { params, body }));
+    await api.PUT(PATH, { params, body: quota ? changedFields(quota, body) : body });
     const exemption = {
       exempt: form.has('exempt'),
       exempt_reason: formOptional(form, 'exempt_reason'),
     };
-    if (quota && (exemption.exempt || saved.exempt)) {
+    if (quota && Object.keys(changedFields(quota, exemption)).length > 0) {
       await api.POST(`${PATH}/exempt`, { params, body: exemption });
     }
   };
@@ -171,7 +187,7 @@ export function QuotaDialog(props: { target?: LimitTarget; quota?: Quota; onClos
   );
 }
 
-function removeQuota(quota: Quota): void {
+async function removeQuota(quota: Quota, dialogs: Dialogs): Promise<void> {
   const params = paramsOf(quota);
   const restore = async () => {
     const { limit_bytes, limit_type, grace_period_days, grace_extra_percent } = quota;
@@ -183,9 +199,14 @@ function removeQuota(quota: Quota): void {
     if (exempt) await api.POST(`${PATH}/exempt`, { params, body: { exempt, exempt_reason } });
   };
   const action = { label: commonText.undo, onSelect: () => void runAction(refreshes, restore()) };
-  void runAction(refreshes, api.DELETE(PATH, { params }), () =>
-    toast(text.removed(quota.target_name), { action }),
-  );
+  const onSubmit = async () => {
+    await api.DELETE(PATH, { params });
+    toast(text.removed(quota.target_name), { action });
+  };
+  const message = await findExcessOverDefault(quota);
+  if (!message) return runAction(refreshes, onSubmit());
+  const title = text.titleFor(quota.target_name);
+  dialogs.confirm({ title, message, submitLabel: formsText.remove, refreshes, onSubmit });
 }
 
 function TenantStorage() {
@@ -249,20 +270,22 @@ function TopUsers() {
 }
 
 function DefaultQuota() {
-  const save = (form: FormData) =>
-    api.PUT('/api/v1/quotas/defaults', { body: { user_limit_bytes: formBytes(form, 'bytes') } });
+  const save = async (shown: number | null, form: FormData) => {
+    const body = { user_limit_bytes: formBytes(form, 'bytes') };
+    if (body.user_limit_bytes !== shown) await api.PUT('/api/v1/quotas/defaults', { body });
+  };
   return (
     <Section card title={text.defaultTitle}>
       <Loaded query={useQuery(quotaDefaultsQuery)}>
         {({ user_limit_bytes: bytes }) => (
           <InlineForm
+            saved={{ bytes }}
             refreshes={refreshes}
             effects={(form) => defaultQuotaEffects(bytes, formBytes(form, 'bytes'))}
-            onSubmit={save}
+            onSubmit={(form) => save(bytes, form)}
           >
             <div className="columns">
               <BytesField
-                key={bytes}
                 name="bytes"
                 label={text.perUser}
                 hint={text.perUserHint}
@@ -280,7 +303,13 @@ function Enforcement({ quota }: { quota: Quota }) {
   return (
     <span className="badges">
       <span className="badge">{text.types[quota.limit_type]}</span>
-      {quota.grace_started_at && <span className="badge badge-warning">{text.inGrace}</span>}
+      {quota.grace_started_at &&
+        !quota.exempt &&
+        (hasGrace(quota, quota.limit_bytes ?? Infinity, quota.used_bytes) ? (
+          <span className="badge badge-warning">{text.inGrace}</span>
+        ) : (
+          <span className="badge badge-danger">{effectsText.uploadsRefused}</span>
+        ))}
       {quota.exempt && (
         <span className="badge badge-accent" title={quota.exempt_reason ?? undefined}>
           {text.exempt}
@@ -300,7 +329,12 @@ export function Quotas() {
       name={quota.target_name}
       items={[
         { label: formsText.edit, icon: Pencil, onSelect: () => edit(quota) },
-        { label: formsText.remove, icon: Trash2, danger: true, onSelect: () => removeQuota(quota) },
+        {
+          label: formsText.remove,
+          icon: Trash2,
+          danger: true,
+          onSelect: () => void removeQuota(quota, dialogs).catch(toastError),
+        },
       ]}
     />
   );

@@ -21,7 +21,7 @@ import {
   useDialogs,
 } from '../forms/Forms';
 import { PagedTable } from '../forms/PagedTable';
-import { formNumber } from '../forms/values';
+import { changedFields, formNumber } from '../forms/values';
 import {
   adminText,
   commonText,
@@ -50,6 +50,7 @@ function findWeakening(
   type: Policy['scope_type'],
   keptIds: string[],
   days: number,
+  trigger: string,
 ) {
   const { minimum_days: old, scope_type: oldType } = policy;
   if (!old) return [];
@@ -59,6 +60,10 @@ function findWeakening(
       : scopesOf(policy).flatMap(({ id, name }) => (keptIds.includes(id) ? [] : [name]));
   return [
     days < old && effectsText.shorterMinimum(text.dayCount(days), text.dayCount(old)),
+    days > 0 &&
+      trigger === 'creation' &&
+      policy.trigger !== trigger &&
+      effectsText.countsFromCreation(text.dayCount(days)),
     type !== 'tenant' && dropped.length > 0 && effectsText.uncovered(listNames(dropped)),
   ];
 }
@@ -152,7 +157,9 @@ function PolicyDialog(props: { policy?: Policy; dialogs: Dialogs; onClose: () =>
   const effects = (form: FormData) => {
     const days = formNumber(form, 'minimum_days') ?? 0;
     if (!days && formNumber(form, 'retention_days') === null) throw new UserError(text.noTerm);
-    return policy ? findWeakening(policy, scope.type, keptIds, days) : [];
+    return policy
+      ? findWeakening(policy, scope.type, keptIds, days, formText(form, 'trigger'))
+      : [];
   };
   const save = async (form: FormData) => {
     const added = scope.isChosen || kept.length === 0 ? await scope.resolve(form) : undefined;
@@ -165,16 +172,19 @@ function PolicyDialog(props: { policy?: Policy; dialogs: Dialogs; onClose: () =>
       retention_days: formNumber(form, 'retention_days') ?? null,
       action: formText(form, 'action') as Policy['action'],
     };
+    const edits = changedFields(policy ?? {}, body);
+    const { scope_type, scope_ids } = body;
+    if (edits.scope_type ?? edits.scope_ids) Object.assign(edits, { scope_type, scope_ids });
     const params = policy && { path: { id: policy.id } };
     const preview = await unwrap(
       params
-        ? api.POST(`${POLICIES}/{id}/preview`, { params, body })
+        ? api.POST(`${POLICIES}/{id}/preview`, { params, body: edits })
         : api.POST(`${POLICIES}/preview`, { body }),
     );
-    const confirmed = { ...body, confirmation: preview.confirmation };
+    const { confirmation } = preview;
     const put = async () => {
-      if (params) await api.PATCH(`${POLICIES}/{id}`, { params, body: confirmed });
-      else await api.POST(POLICIES, { body: confirmed });
+      if (params) await api.PATCH(`${POLICIES}/{id}`, { params, body: { ...edits, confirmation } });
+      else await api.POST(POLICIES, { body: { ...body, confirmation } });
     };
     const deletes = body.action === 'delete' && body.retention_days !== null;
     const warning = await fetchSourceWarning(

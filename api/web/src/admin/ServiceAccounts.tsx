@@ -20,7 +20,7 @@ import { actionsColumn, EditDialog, RowMenu, useDialogs } from '../forms/Forms';
 import { Identity } from '../forms/Identity';
 import { PagedTable } from '../forms/PagedTable';
 import { type Choice, Picker, requireChoice } from '../forms/Picker';
-import { formOptional } from '../forms/values';
+import { changedFields, formOptional } from '../forms/values';
 import { adminText, commonText, credentialsText, formsText } from '../messages';
 import { AddButton } from './parts';
 import { PausedBadge } from './undecided';
@@ -56,7 +56,10 @@ function AccountDialog({ account, onClose }: { account?: Account; onClose: () =>
       external_identity: issuer ? { issuer, subject: formText(form, 'subject').trim() } : null,
     };
     return account
-      ? api.PATCH(PATH, { params: { path: { id: account.id } }, body })
+      ? api.PATCH(PATH, {
+          params: { path: { id: account.id } },
+          body: changedFields(account, body),
+        })
       : api.POST(LIST, { body });
   };
   return (

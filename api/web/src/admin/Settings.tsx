@@ -9,7 +9,7 @@ import { Loaded } from '../components/States';
 import { formatNumber } from '../format';
 import { BytesField, NumberField, optionsOf } from '../forms/Fields';
 import { InlineForm, Section } from '../forms/Forms';
-import { changedFields, formBytes, formNumber } from '../forms/values';
+import { changedFields, formBytes, formNumber, withEdits } from '../forms/values';
 import { adminText, formsText, mailServerText, sharingText } from '../messages';
 import { CompanyBrand } from './Brand';
 import { CorsOrigins } from './CorsOrigins';
@@ -42,8 +42,9 @@ function Storage({ tenant }: { tenant: Schemas['TenantDetails'] }) {
   return (
     <Section card title={text.storage}>
       <InlineForm
+        saved={settings}
         refreshes={refreshes}
-        effects={(form) => storageEffects(settings, read(form))}
+        effects={(form) => storageEffects(tenant, read(form))}
         onSubmit={save}
       >
         <div className="columns">
@@ -93,6 +94,7 @@ function LinkPolicy({ settings }: { settings: Schemas['TenantDetails']['settings
   return (
     <Section card title={text.links} description={text.linksHint}>
       <InlineForm
+        saved={settings}
         refreshes={refreshes}
         effects={(form) => linkPolicyEffects(settings, read(form))}
         onSubmit={save}
@@ -118,15 +120,23 @@ function RateLimits() {
   const path = '/api/v1/admin/tenant/rate-limits';
   const query = useQuery({ queryKey: ['rate-limits'], queryFn: () => unwrap(api.GET(path)) });
   const names = Object.keys(text.rates) as (keyof typeof text.rates)[];
-  const save = (form: FormData) =>
-    api.PUT(path, {
-      body: Object.fromEntries(names.map((name) => [name, formNumber(form, name)])),
-    });
+  const chosen = (limits: NonNullable<typeof query.data>) =>
+    Object.fromEntries(
+      names.map((name) => [name, limits[name] === limits.defaults[name] ? null : limits[name]]),
+    );
+  const save = async (shown: object, form: FormData) => {
+    const next = Object.fromEntries(names.map((name) => [name, formNumber(form, name)]));
+    return api.PUT(path, { body: withEdits(shown, next, chosen(await unwrap(api.GET(path)))) });
+  };
   return (
     <Section card title={text.rateLimits} description={text.rateLimitsHint}>
       <Loaded query={query}>
         {(limits) => (
-          <InlineForm refreshes={['rate-limits']} onSubmit={save}>
+          <InlineForm
+            saved={chosen(limits)}
+            refreshes={['rate-limits']}
+            onSubmit={(form) => save(chosen(limits), form)}
+          >
             <div className="columns columns-tight">
               {names.map((name) => (
                 <NumberField
@@ -134,7 +144,7 @@ function RateLimits() {
                   name={name}
                   label={text.rates[name]}
                   placeholder={formatNumber(limits.defaults[name])}
-                  defaultValue={limits[name] === limits.defaults[name] ? null : limits[name]}
+                  defaultValue={chosen(limits)[name]}
                 />
               ))}
             </div>

@@ -54,7 +54,7 @@ import { DeleteUserDialog } from './deletions';
 import { offboardingItem } from './Offboarding';
 import { AddButton, filterOptions, NoMatch, showCredentials, StatusBadge } from './parts';
 import { applyOrWarn } from './PauseWarning';
-import { findExcess } from './quotaEffects';
+import { findExcessOverDefault, limitEffects, quotasQuery } from './quotaEffects';
 import { useDefaultQuotaText } from './Quotas';
 import { rankOf } from './roles';
 import { PausedBadge, useUndecided } from './undecided';
@@ -84,7 +84,17 @@ async function setPassword(dialogs: Dialogs, user: User, chosen?: string): Promi
 
 async function quotaEffects(user: User, limit: number | null) {
   const target = { target_type: 'user', target_id: user.id, target_name: nameOf(user) } as const;
-  return limit === null || limit === user.quota_bytes ? [] : [await findExcess(target, limit)];
+  if (limit === (user.quota_bytes ?? null)) return [];
+  return limit === null ? [await findExcessOverDefault(target)] : limitEffects(target, limit);
+}
+
+function UserQuota({ user: { id, quota_bytes: bytes, is_guest: isGuest } }: { user: User }) {
+  const withoutQuota = useDefaultQuotaText();
+  const quotas = useQuery({ ...quotasQuery, enabled: bytes != null }).data;
+  if (quotas?.some((quota) => quota.target_id === id && quota.exempt))
+    return <span className="badge badge-accent">{adminText.quotas.exempt}</span>;
+  if (bytes != null) return formatBytes(bytes);
+  return isGuest ? '–' : withoutQuota;
 }
 
 function UserDialog(props: { user?: User; dialogs: Dialogs; onClose: () => void }) {
@@ -290,7 +300,7 @@ function UserStatus({ user: { id, status } }: { user: User }) {
     return <span className="badge">{offboardingText.offboarded}</span>;
   }
   return (
-    <span className="badges">
+    <span className="badges badges-narrow">
       <StatusBadge status={status} />
       <WaitingBadge id={id} />
     </span>
@@ -300,7 +310,6 @@ function UserStatus({ user: { id, status } }: { user: User }) {
 const lastSignIn = ({ last_login_at: at }: User) => (at ? <Time value={at} /> : formsText.never);
 
 export function Users() {
-  const withoutQuota = useDefaultQuotaText();
   const dialogs = useDialogs();
   const hasPasswords = useHasPasswords();
   const search = useFilter('search');
@@ -372,10 +381,7 @@ export function Users() {
           {
             header: text.quota,
             hideOnPhone: true,
-            cell: ({ quota_bytes: bytes, is_guest: isGuest }) => {
-              if (bytes != null) return formatBytes(bytes);
-              return isGuest ? '–' : withoutQuota;
-            },
+            cell: (user) => <UserQuota user={user} />,
           },
           {
             header: text.lastSignIn,

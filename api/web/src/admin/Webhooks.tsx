@@ -31,7 +31,7 @@ import {
   useDialogs,
 } from '../forms/Forms';
 import { PagedTable } from '../forms/PagedTable';
-import { formList, formOptional } from '../forms/values';
+import { changedFields, formList, formOptional } from '../forms/values';
 import { adminText, commonText, formsText, setAsideText, webhooksText as text } from '../messages';
 import { AddButton } from './parts';
 import { SetAsideDialog } from './SetAsideEvents';
@@ -59,7 +59,10 @@ function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose: () =>
       ca_certificate: formOptional(form, 'ca_certificate'),
     };
     return webhook
-      ? api.PATCH(PATH, { params: { path: { id: webhook.id } }, body })
+      ? api.PATCH(PATH, {
+          params: { path: { id: webhook.id } },
+          body: changedFields(webhook, body),
+        })
       : api.POST('/api/v1/webhooks', { body: { ...body, type } });
   };
   return (

@@ -11,6 +11,7 @@ import { EditDialog } from '../forms/Forms';
 import { adminText, effectsText as text, formsText } from '../messages';
 import { groupSharesQuery } from './groupShares';
 import { quotasQuery } from './quotaEffects';
+import { fetchActiveGuests } from './settingsEffects';
 
 interface DeletionProps {
   refreshes: string[];
@@ -58,6 +59,13 @@ export function DeleteUserDialog(props: DeletionProps & { user: Schemas['User'];
     retry: false,
     gcTime: 0,
   });
+  const sponsored = useQuery({
+    queryKey: ['guests', 'sponsored', user.id],
+    queryFn: () => fetchActiveGuests(user.id),
+    enabled: !user.is_guest,
+    gcTime: 0,
+  });
+  const guests = sponsored.data?.map((guest) => guest.email) ?? [];
   // Every user owns a personal share, which matters only if there is something to hand over.
   const isOwner = preview && (preview.files > 0 || preview.shares.length > 1);
   const owned = isOwner ? preview.shares.map((share) => share.name) : [];
@@ -66,7 +74,7 @@ export function DeleteUserDialog(props: DeletionProps & { user: Schemas['User'];
       danger
       title={adminText.deleteTitle(name)}
       submitLabel={formsText.delete}
-      disabled={isFetching}
+      disabled={isFetching || sponsored.isLoading}
       {...dialog}
     >
       <p>{adminText.users.deleteWarning}</p>
@@ -74,6 +82,7 @@ export function DeleteUserDialog(props: DeletionProps & { user: Schemas['User'];
         effects={[
           owned.length > 0 && text.foldersOrphaned(listNames(owned)),
           preview && preview.links > 0 && text.linksEnd(formatNumber(preview.links)),
+          guests.length > 0 && text.guestsOrphaned(formatNumber(guests.length), listNames(guests)),
         ]}
       />
     </EditDialog>

@@ -1,44 +1,53 @@
 // Says what a change of the tenant's settings deletes or ends.
 
 import { api, fetchAll, type Schemas, unwrap } from '../api/client';
-import { formatBytes, formatDate, formatNumber } from '../format';
+import { formatDate, formatNumber } from '../format';
 import { type Effects, listNames } from '../forms/effects';
-import { effectsText as text, formsText, retentionText } from '../messages';
+import { DAY_MS, isLowered, type Limit, retentionEffects } from '../forms/retentionEffects';
+import { commonText, effectsText as text } from '../messages';
 
-type Settings = Schemas['TenantDetails']['settings'];
-type Limit = number | null | undefined;
+type Tenant = Schemas['TenantDetails'];
+type Settings = Tenant['settings'];
 
-const DAY_MS = 86_400_000;
-
-/** An empty limit is no limit. */
-const isLowered = (old: Limit, next: Limit): next is number =>
-  next != null && next < (old ?? Infinity);
+/** More than `listNames` shows. */
+const CREATORS_MAX = 10;
 
 const counted = (message: (count: string, names: string) => string, names: string[]) =>
   names.length > 0 && message(formatNumber(names.length), listNames(names));
 
-const fetchActiveGuests = () =>
+export const fetchActiveGuests = (sponsor_id?: string) =>
   fetchAll(
     (range) =>
-      api.GET('/api/v1/admin/guests', { params: { query: { status: 'active', ...range } } }),
+      api.GET('/api/v1/admin/guests', {
+        params: { query: { status: 'active', sponsor_id, ...range } },
+      }),
     (page) => page.guests,
   );
 
-export async function storageEffects(old: Settings, next: Partial<Settings>): Promise<Effects> {
-  const { trash_retention_days: trash, version_retention_days: age, max_versions: count } = next;
-  const usage = await unwrap(api.GET('/api/v1/quotas/usage/tenant'));
-  const versions = usage.version_bytes > 0 && formatBytes(usage.version_bytes);
-  return [
-    usage.trash_bytes > 0 &&
-      isLowered(old.trash_retention_days, trash) &&
-      text.trashExpires(retentionText.dayCount(trash), formatBytes(usage.trash_bytes)),
-    versions &&
-      isLowered(old.version_retention_days, age) &&
-      text.versionsExpire(retentionText.dayCount(age), versions),
-    versions &&
-      isLowered(old.max_versions, count) &&
-      text.versionsTrimmed(formatNumber(count), versions),
-  ];
+export function storageEffects(tenant: Tenant, next: Partial<Settings>): Promise<Effects> {
+  return retentionEffects(tenant.settings, next, {
+    fetchUsage: () => unwrap(api.GET('/api/v1/quotas/usage/tenant')),
+    // No request lists the trash of all shares.
+    findTrashStart: () => tenant.created_at,
+  });
+}
+
+/** Names links by their items, and by their creators if the administrator may not read those. */
+async function describeLinks(message: typeof text.linksStop, links: Schemas['Link'][]) {
+  const named: string[] = [];
+  const counts = new Map<string, number>();
+  for (const { resource_name, custom_name, created_by: id } of links) {
+    const name = resource_name ?? custom_name;
+    if (name) named.push(name);
+    else counts.set(id, (counts.get(id) ?? 0) + 1);
+  }
+  const creators = [...counts].sort((one, other) => other[1] - one[1]).slice(0, CREATORS_MAX);
+  const body = { ids: creators.map(([id]) => id) };
+  const found = counts.size > 0 ? await unwrap(api.POST('/api/v1/names', { body })) : undefined;
+  const others = creators.map(([id, count]) =>
+    text.linksBy(formatNumber(count), found?.names[id] ?? commonText.unknownPerson),
+  );
+  return links.length > 0 && message(formatNumber(links.length), listNames([...others, ...named]));
 }
 
 export async function linkPolicyEffects(old: Settings, next: Partial<Settings>): Promise<Effects> {
@@ -52,19 +61,18 @@ export async function linkPolicyEffects(old: Settings, next: Partial<Settings>):
       api.GET('/api/v1/external/links', { params: { query: { status: 'active', ...range } } }),
     (page) => page.links,
   );
-  const stopped: string[] = [];
-  const shortened: string[] = [];
+  const stopped: typeof links = [];
+  const shortened: typeof links = [];
   for (const link of links) {
-    const name = link.resource_name ?? link.custom_name ?? formsText.unavailable;
     const end = Date.parse(link.created_at) + days * DAY_MS;
     if (endsSharing || (needsPassword && !link.password_required) || end <= Date.now())
-      stopped.push(name);
-    else if (end < (link.expires_at ? Date.parse(link.expires_at) : Infinity)) shortened.push(name);
+      stopped.push(link);
+    else if (end < (link.expires_at ? Date.parse(link.expires_at) : Infinity)) shortened.push(link);
   }
   const guests = endsSharing ? await fetchActiveGuests() : [];
   return [
-    counted(text.linksStop, stopped),
-    counted(text.linksShortened, shortened),
+    await describeLinks(text.linksStop, stopped),
+    await describeLinks(text.linksShortened, shortened),
     counted(
       text.guestsLockedOut,
       guests.map((guest) => guest.email),

@@ -35,6 +35,7 @@ import {
   resolve,
 } from './conflicts';
 import { MergeConflict } from './MergeConflict';
+import { useTrashed } from './trashed';
 
 function useConflictName({ item, resource_id: id }: Conflict): string {
   const looked = useName(item ? null : id);
@@ -105,14 +106,20 @@ function Comparison({ conflict }: { conflict: Conflict }) {
   const resource = { type: conflict.resource_type, id: conflict.resource_id };
   const may = useQuery({ ...permissionsQuery(resource), enabled: !!item }).data;
   const mayDecide = may?.can_write !== false;
-  const finish = (nextId?: string) => {
-    toast(nextId ? conflictsText.changedAgain : conflictsText.resolved);
+  const { isTrashed, folder, destination } = useTrashed(conflict);
+  const copyPlace = right && destination;
+  const finish = (nextId?: string, outcome = conflictsText.resolved) => {
+    toast(nextId ? conflictsText.changedAgain : outcome);
     navigate(nextId ? `/conflicts/${nextId}` : '/conflicts');
   };
   const choose = useMutation({
-    mutationFn: (resolution: Resolution) => resolve(conflict, resolution),
+    mutationFn: async (resolution: Resolution) => {
+      await resolve(conflict, resolution);
+      const isCopied = copyPlace && resolution !== 'SERVER_WINS';
+      return isCopied ? conflictsText.copiedTo(copyPlace) : undefined;
+    },
     onError: toastError,
-    onSuccess: () => finish(),
+    onSuccess: (outcome) => finish(undefined, outcome),
   });
   const button = (resolution: Resolution, label: string) =>
     mayDecide && (
@@ -144,7 +151,11 @@ function Comparison({ conflict }: { conflict: Conflict }) {
           <Viewer key={url} name={name} url={url} />
         </UnlessWithheld>
       ) : (
-        <p className="state muted">{conflictsText.noContent}</p>
+        <p className="state muted">
+          {isTrashed && title === conflictsText.current
+            ? conflictsText.inTrash
+            : conflictsText.noContent}
+        </p>
       )}
     </div>
   );
@@ -184,6 +195,12 @@ function Comparison({ conflict }: { conflict: Conflict }) {
       <p className="notice small">
         {copy ? conflictsText.copyHint(copy.name) : conflictsText.openHint}
       </p>
+      {folder && copyPlace && (
+        <p className="notice notice-warning">
+          {conflictsText.folderInTrash(folder.name, copyPlace)}{' '}
+          <Link href={`/trash?item=${folder.id}`}>{filesText.showInTrash}</Link>
+        </p>
+      )}
       <div className="conflict-sides">
         {side(
           conflictsText.current,

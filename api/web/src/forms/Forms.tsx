@@ -10,8 +10,11 @@ import { Button, IconButton } from '../components/Button';
 import { FormDialog } from '../components/Dialog';
 import { Menu, type MenuEntry } from '../components/Menu';
 import { toast, toastError } from '../components/Toast';
+import { formatBytes } from '../format';
 import { commonText, formsText } from '../messages';
 import { type FindEffects, useEffectsQuestion } from './effects';
+import { useFollowSaved } from './followSaved';
+import { formBytes } from './values';
 
 /** Refetches the queries whose keys start with one of `keys`. */
 export async function refresh(keys: string[]): Promise<void> {
@@ -40,8 +43,18 @@ export function useOptimisticValue<T>(
   return [pending ? pending.value : saved, set] as const;
 }
 
+/** The server states the range of a size in bytes, which is not the field's unit. */
+function explainSize(form: FormData, name: string, reason: string): string | undefined {
+  const range = form.has(`${name}.unit`) && /between (\d+) and (\d+)/.exec(reason);
+  if (!range) return undefined;
+  const [min, max] = [Number(range[1]), Number(range[2])];
+  return (formBytes(form, name) ?? 0) < min
+    ? formsText.atLeast(formatBytes(min))
+    : formsText.atMost(formatBytes(max));
+}
+
 /** Names a form's fields by their labels in a validation error, and focuses the one it is about. */
-function blameField(error: unknown, fields: HTMLElement | null): unknown {
+function blameField(error: unknown, fields: HTMLElement | null, form: FormData): unknown {
   if (!(error instanceof ApiError) || error.code !== 'VALIDATION') return error;
   const find = (name: string) =>
     fields?.querySelector<HTMLInputElement>(`[name="${CSS.escape(name)}"]`);
@@ -56,7 +69,8 @@ function blameField(error: unknown, fields: HTMLElement | null): unknown {
   if (!input || !label) return new UserError(message);
   input.closest('details')?.setAttribute('open', '');
   input.focus();
-  return new UserError(formsText.fieldError(label, message));
+  const size = Array.isArray(detail) ? explainSize(form, input.name, detail[0]?.msg ?? '') : null;
+  return new UserError(formsText.fieldError(label, size ?? message));
 }
 
 type Submit = (form: FormData) => Promise<unknown>;
@@ -69,7 +83,7 @@ function useSubmit(onSubmit: Submit, refreshes: string[], effects?: FindEffects)
     try {
       await onSubmit(form);
     } catch (error) {
-      throw blameField(error, fields.current);
+      throw blameField(error, fields.current, form);
     } finally {
       // Some forms send several requests, so a failure may have changed something too.
       void refresh(refreshes);
@@ -105,6 +119,8 @@ interface InlineFormProps {
   successMessage?: string;
   /** Empties the fields after a success. */
   resets?: boolean;
+  /** The server's values by field name. Fields that the user has not edited follow them. */
+  saved?: object;
   refreshes: string[];
   effects?: FindEffects;
   onSubmit: Submit;
@@ -115,9 +131,15 @@ interface InlineFormProps {
 export function InlineForm(props: InlineFormProps) {
   const { submitLabel = commonText.save, successMessage = formsText.saved } = props;
   const { fields, submit, question } = useSubmit(props.onSubmit, props.refreshes, props.effects);
-  const saving = useMutation({ mutationFn: submit });
+  const element = useRef<HTMLFormElement>(null);
+  const markSaved = useFollowSaved(element, props.saved);
+  const saving = useMutation({
+    mutationFn: submit,
+    onSuccess: (_, form) => markSaved(form),
+  });
   return (
     <form
+      ref={element}
       className="stack"
       onSubmit={(event) => {
         event.preventDefault();

@@ -21,6 +21,8 @@ interface PagedTableProps<Page, Row> {
   columns: Column<Row>[];
   empty: ReactNode;
   refetchInterval?: number;
+  /** The list cannot change, so it is not read again. */
+  isFixed?: boolean;
 }
 
 /** A table over a list that takes `limit` and `offset`. */
@@ -34,7 +36,7 @@ export function PagedTable<Page extends { total: number }, Row>(props: PagedTabl
     queryKey: [...queryKey, offset],
     queryFn: () => unwrap(fetchPage({ limit: PAGE_SIZE, offset })),
     placeholderData: keepPreviousData,
-    staleTime: 0,
+    staleTime: props.isFixed ? Infinity : 0,
     refetchInterval,
   });
   // The last row of the last page was deleted.

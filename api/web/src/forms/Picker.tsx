@@ -83,6 +83,8 @@ interface PickerProps {
   withLeavers?: boolean;
   /** Also offers the e-mail addresses that were typed or pasted. */
   withAddresses?: boolean;
+  /** Leaves out the matches for which it returns false. */
+  offers?: (choice: Choice) => boolean;
   value: Choice | null;
   onChange: (choice: Choice | null) => void;
 }
@@ -104,7 +106,9 @@ export function Picker(props: PickerProps) {
   const isCurrent = text === typed.trim() && found.isSuccess && !found.isPlaceholderData;
   const matches = ({ name, detail }: Choice) =>
     fold(`${name} ${detail ?? ''}`).includes(fold(typed));
-  const results = (found.data ?? []).filter((choice) => isCurrent || matches(choice));
+  const results = (found.data ?? []).filter(
+    (choice) => (isCurrent || matches(choice)) && props.offers?.(choice) !== false,
+  );
   const address = withAddresses ? addressChoice(typed) : undefined;
   const choices = offerChoices(typed, results, address);
   const findsUsers = only === undefined || only === 'user';

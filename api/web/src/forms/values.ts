@@ -68,3 +68,9 @@ export function changedFields<T extends object>(current: object, next: T): Parti
     JSON.stringify(value) !== JSON.stringify(before.get(key) ?? null);
   return Object.fromEntries(Object.entries(next).filter(differs)) as Partial<T>;
 }
+
+/** Returns the body of a PUT request: the user's edits of `shown`, and otherwise `latest`. */
+export function withEdits<T extends object>(shown: object, next: T, latest: object): T {
+  const kept = Object.entries(latest).filter(([key]) => key in next);
+  return { ...next, ...Object.fromEntries(kept), ...changedFields(shown, next) };
+}

@@ -2,7 +2,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Trash2 } from 'lucide-react';
 
 import { confirmAccessChange } from '../access/confirm';
-import { api, type Schemas } from '../api/client';
+import { limitEffects } from '../admin/quotaEffects';
+import { api, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
 import { Checkbox, formText, Select, TextField } from '../components/Field';
@@ -10,6 +11,7 @@ import { Loaded } from '../components/States';
 import { toast } from '../components/Toast';
 import { BytesField, NumberField, optionsOf } from '../forms/Fields';
 import { InlineForm, runAction, useOptimisticValue } from '../forms/Forms';
+import { retentionEffects } from '../forms/retentionEffects';
 import { changedFields, formBytes, formNumber, formOptional } from '../forms/values';
 import {
   accessText,
@@ -24,7 +26,7 @@ import { ACCESS_KEYS, actsAsOwner, patchShare, shareQuery, type Target } from '.
 
 type Share = Schemas['Share'];
 
-function save(share: Share, form: FormData) {
+function readEdits(share: Share, form: FormData) {
   const fields = changedFields(share, {
     name: formText(form, 'name'),
     description: formOptional(form, 'description'),
@@ -37,7 +39,28 @@ function save(share: Share, form: FormData) {
     version_retention_days: formNumber(form, 'version_retention_days'),
     max_versions: formNumber(form, 'max_versions'),
   });
-  return patchShare(share.id, { ...fields, settings });
+  return { ...fields, settings };
+}
+
+async function findOldestDeletion({ id, created_at }: Share): Promise<string> {
+  const fetchAt = (offset: number) =>
+    unwrap(api.GET('/api/v1/trash', { params: { query: { share_id: id, limit: 1, offset } } }));
+  const newest = await fetchAt(0);
+  const oldest = newest.total > 1 ? await fetchAt(newest.total - 1) : newest;
+  return oldest.items[0]?.deleted_at ?? created_at;
+}
+
+async function findEffects(share: Share, form: FormData, seesAllTrash: boolean) {
+  const { quota_bytes: limit, settings } = readEdits(share, form);
+  const path = { target_type: 'shares', target_id: share.id } as const;
+  const target = { target_type: 'share', target_id: share.id, target_name: share.name } as const;
+  const deletions = await retentionEffects(share.settings, settings, {
+    fetchUsage: () =>
+      unwrap(api.GET('/api/v1/quotas/usage/{target_type}/{target_id}', { params: { path } })),
+    findTrashStart: () =>
+      seesAllTrash ? findOldestDeletion(share).catch(() => share.created_at) : share.created_at,
+  });
+  return [...deletions, ...(limit == null ? [] : await limitEffects(target, limit))];
 }
 
 function moveToTrash({ id, name }: Share, onDeleted: () => void): void {
@@ -163,17 +186,13 @@ export function ShareSettings({ target, onDeleted }: { target: Target; onDeleted
     <Loaded query={query}>
       {(share) => (
         <div className="stack">
-          <InlineForm refreshes={ACCESS_KEYS} onSubmit={(form) => save(share, form)}>
-            <Fields
-              key={JSON.stringify([
-                share.name,
-                share.description,
-                share.quota_bytes,
-                share.settings,
-              ])}
-              share={share}
-              isAdmin={me.is_admin}
-            />
+          <InlineForm
+            saved={{ ...share, ...share.settings }}
+            refreshes={ACCESS_KEYS}
+            effects={(form) => findEffects(share, form, actsAsOwner(me, share.owner_id))}
+            onSubmit={(form) => patchShare(share.id, readEdits(share, form))}
+          >
+            <Fields share={share} isAdmin={me.is_admin} />
           </InlineForm>
           {sharing && <ShareSwitches {...{ target, sharing }} isPublic={share.is_public} />}
           {share.share_type !== 'personal' && actsAsOwner(me, share.owner_id) && (

@@ -169,8 +169,16 @@ function deleteItem(dialogs: Dialogs, backup: number) {
 function Snapshots({ status, dialogs }: Props) {
   const lastRun = status.runs.find((run) => run.finished_at);
   const query = useQuery({
-    queryKey: ['backup-snapshots', status.schedule?.target, lastRun?.id],
+    queryKey: [
+      'backup-snapshots',
+      status.schedule?.target,
+      status.recovery_key_fingerprint,
+      lastRun?.id,
+    ],
     queryFn: () => unwrap(api.GET(`${PATH}/snapshots`)),
+    // It reads the target, which changes only with the parts of the key.
+    staleTime: Infinity,
+    gcTime: 0,
   });
   const restore = (backup: number) =>
     dialogs.open((onClose) => (

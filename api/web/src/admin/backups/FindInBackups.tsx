@@ -98,7 +98,7 @@ function Matches({ pattern, serial, dialogs }: BackupSearch & { dialogs: Dialogs
     queryFn: ({ pageParam, signal }) => fetchMatches(pattern, pageParam, signal),
     getNextPageParam: (page) => page.cursor,
     // A search reads the metadata of every backup.
-    refetchOnWindowFocus: false,
+    staleTime: Infinity,
   });
   const pages = query.data?.pages ?? [];
   const rows = distinct(pages.flatMap((page) => page.matches));

@@ -63,6 +63,7 @@ function Entries({ backup, trail, onChoose }: EntriesProps) {
       key={folder.at(-1)?.id}
       label={text.contents}
       queryKey={['backup-entries', place]}
+      isFixed
       fetchPage={(range) =>
         api.GET('/api/v1/cluster/backups/entries', { params: { query: { ...place, ...range } } })
       }

@@ -1,22 +1,23 @@
-import { api, type Schemas } from '../../api/client';
+import { api, type Schemas, unwrap } from '../../api/client';
 import { formText, Select, TextField } from '../../components/Field';
 import { formatDuration, formatNumber } from '../../format';
 import { BytesField, NumberField, optionsOf } from '../../forms/Fields';
 import { EditDialog } from '../../forms/Forms';
-import { formBytes, formNumber } from '../../forms/values';
+import { formBytes, formNumber, withEdits } from '../../forms/values';
 import { backupsText as text, effectsText } from '../../messages';
+import { type Keep, KEEP_DEFAULTS, keepsFewer } from './kept';
 import { NewKey } from './NewKey';
 import { formTarget, TargetFields } from './TargetFields';
 
 type Schedule = Schemas['BackupSchedule'];
 
+const PATH = '/api/v1/cluster/backups';
 const DAY_MINUTES = 1440;
 const INTERVALS = [60, 360, 720, DAY_MINUTES, 7 * DAY_MINUTES];
-const KEEP_DEFAULTS = { keep_last: 3, keep_daily: 7, keep_weekly: 4, keep_monthly: 6 };
-const KEEP_NAMES = Object.keys(KEEP_DEFAULTS) as (keyof typeof KEEP_DEFAULTS)[];
+const KEEP_NAMES = Object.keys(KEEP_DEFAULTS) as (keyof Keep)[];
 
-function save(form: FormData, recoveryKey?: string) {
-  const body: Schedule = {
+async function save(form: FormData, shown?: Schedule | null, recoveryKey?: string) {
+  const next: Schedule = {
     target: formTarget(form),
     interval_minutes: formNumber(form, 'interval_minutes'),
     time_of_day: formText(form, 'time_of_day'),
@@ -25,18 +26,35 @@ function save(form: FormData, recoveryKey?: string) {
     verification_days: formNumber(form, 'verification_days'),
     recovery_key: recoveryKey,
   };
-  for (const name of KEEP_NAMES) body[name] = formNumber(form, name);
+  for (const name of KEEP_NAMES) next[name] = formNumber(form, name);
+  const latest = shown && (await unwrap(api.GET(PATH))).schedule;
+  const body = shown && latest ? withEdits(shown, next, latest) : next;
   const query = form.has('create_directory') ? { create_directory: true } : {};
-  return api.PUT('/api/v1/cluster/backups/schedule', { body, params: { query } });
+  return api.PUT(`${PATH}/schedule`, { body, params: { query } });
 }
 
-function findEffects(schedule: Schedule, form: FormData) {
-  const lowered = KEEP_NAMES.flatMap((name) => {
-    const old = schedule[name] ?? KEEP_DEFAULTS[name];
-    const next = formNumber(form, name) ?? old;
-    return next < old ? [`${text.keep[name]} (${formatNumber(old)} → ${formatNumber(next)})`] : [];
-  });
-  return [lowered.length > 0 && effectsText.fewerBackups(lowered.join(', '))];
+/** Without a readable list of the backups, it assumes that some go. */
+async function deletesBackups(schedule: Schedule, old: Keep, next: Keep): Promise<boolean> {
+  const list = await unwrap(api.GET(`${PATH}/snapshots`)).catch(() => undefined);
+  const times = list?.snapshots.map(({ created_at }) => Date.parse(created_at ?? ''));
+  if (!times || times.some(Number.isNaN)) return true;
+  // The next backup is made between now and the end of the interval.
+  return [0, schedule.interval_minutes ?? DAY_MINUTES].some((minutes) =>
+    keepsFewer([Date.now() + minutes * 60_000, ...times], old, next),
+  );
+}
+
+async function findEffects(schedule: Schedule, form: FormData) {
+  const [old, next] = [{ ...KEEP_DEFAULTS }, { ...KEEP_DEFAULTS }];
+  for (const name of KEEP_NAMES) {
+    old[name] = schedule[name] ?? old[name];
+    next[name] = formNumber(form, name) ?? old[name];
+  }
+  const lowered = KEEP_NAMES.filter((name) => next[name] < old[name]).map(
+    (name) => `${text.keep[name]} (${formatNumber(old[name])} → ${formatNumber(next[name])})`,
+  );
+  const deletes = lowered.length > 0 && (await deletesBackups(schedule, old, next));
+  return [deletes && effectsText.fewerBackups(lowered.join(', '))];
 }
 
 function Limits({ schedule }: { schedule?: Schedule | null }) {
@@ -95,7 +113,7 @@ export function ScheduleDialog({ schedule, recoveryKey, onClose }: ScheduleDialo
       refreshes={['backups']}
       effects={(form) => (schedule ? findEffects(schedule, form) : [])}
       onClose={onClose}
-      onSubmit={(form) => save(form, recoveryKey)}
+      onSubmit={(form) => save(form, schedule, recoveryKey)}
     >
       <TargetFields target={schedule?.target} canCreate />
       <div className="columns">

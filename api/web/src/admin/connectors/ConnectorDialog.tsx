@@ -7,7 +7,7 @@ import { Loaded } from '../../components/States';
 import { toast } from '../../components/Toast';
 import { NumberField, optionsOf } from '../../forms/Fields';
 import { EditDialog } from '../../forms/Forms';
-import { formList, formNumber, formOptional } from '../../forms/values';
+import { changedFields, formList, formNumber, formOptional } from '../../forms/values';
 import { commonText, connectorsText as text, formsText } from '../../messages';
 import { type Connector, type Kind, refreshes } from './model';
 
@@ -28,7 +28,7 @@ function commonSettings(form: FormData) {
   };
 }
 
-function saveSmb(form: FormData, id?: string) {
+function saveSmb(form: FormData, saved?: Connector) {
   const password = formText(form, 'password');
   const body = {
     ...commonSettings(form),
@@ -40,17 +40,17 @@ function saveSmb(form: FormData, id?: string) {
     require_encryption: form.has('require_encryption'),
     sync_direction: formText(form, 'sync_direction') as Schemas['SmbDirection'],
   };
-  return id
+  return saved
     ? api.PATCH('/api/v1/smb-connectors/{id}', {
-        params: { path: { id } },
-        body: { ...body, password: password || undefined },
+        params: { path: { id: saved.id } },
+        body: { ...changedFields(saved, body), password: password || undefined },
       })
     : api.POST('/api/v1/smb-connectors', {
         body: { ...body, password, target_share_id: formText(form, 'target_share_id') },
       });
 }
 
-function saveSharePoint(form: FormData, id?: string) {
+function saveSharePoint(form: FormData, saved?: Connector) {
   const secret = formText(form, 'azure_client_secret');
   const body = {
     ...commonSettings(form),
@@ -64,10 +64,10 @@ function saveSharePoint(form: FormData, id?: string) {
     sync_direction: formText(form, 'sync_direction') as Schemas['SharePointDirection'],
   };
   const target_share_id = formText(form, 'target_share_id');
-  return id
+  return saved
     ? api.PATCH('/api/v1/sharepoint-connectors/{id}', {
-        params: { path: { id } },
-        body: { ...body, azure_client_secret: secret || undefined },
+        params: { path: { id: saved.id } },
+        body: { ...changedFields(saved, body), azure_client_secret: secret || undefined },
       })
     : api.POST('/api/v1/sharepoint-connectors', {
         body: { ...body, azure_client_secret: secret, target_share_id },
@@ -234,7 +234,7 @@ export function ConnectorDialog(props: { connector?: Connector; onClose: () => v
   const save = async (form: FormData) => {
     // The folder may have been renamed since the dialog opened.
     if (form.get('target_path') === connector?.target_path) form.delete('target_path');
-    await (kind === 'smb' ? saveSmb(form, connector?.id) : saveSharePoint(form, connector?.id));
+    await (kind === 'smb' ? saveSmb(form, connector) : saveSharePoint(form, connector));
     if (!connector) toast(text.created);
   };
   return (

@@ -7,7 +7,7 @@ import { formText } from '../../components/Field';
 import { Page } from '../../components/Page';
 import { EmptyState, Loaded } from '../../components/States';
 import { type Dialogs, Facts, InlineForm, RowMenu, Section, useDialogs } from '../../forms/Forms';
-import { formsText, mailServerText as text } from '../../messages';
+import { effectsText, formsText, mailServerText as text } from '../../messages';
 import { AddButton } from '../parts';
 import { RecipientField, ServerDialog } from './ServerDialog';
 
@@ -26,10 +26,11 @@ function Content({ status, dialogs }: { status: Schemas['MailServerStatus']; dia
       </EmptyState>
     );
   }
+  const address = !status.is_public_url_fixed && status.server?.public_url;
   const remove = () =>
     dialogs.confirm({
       title: text.remove,
-      message: text.removeWarning,
+      message: text.removeWarning + (address ? ` ${effectsText.addressDropped(address)}` : ''),
       submitLabel: formsText.remove,
       refreshes: ['mail', 'links'],
       onSubmit: () => api.DELETE(PATH),

@@ -19,6 +19,11 @@ export const conflictsText = {
   other: 'Abweichende Änderung',
   differences: 'Unterschiede',
   noContent: 'Auf dieser Seite gibt es keinen Inhalt.',
+  inTrash: 'Die Datei liegt im Papierkorb.',
+  folderInTrash: (folder: string, place: string) =>
+    `Der Ordner „${folder}“ liegt mit dieser Datei im Papierkorb. Wenn Sie die Änderung ` +
+    `behalten, wird sie als Kopie in „${place}“ gespeichert. Soll sie in ihrem Ordner ` +
+    'bleiben, stellen Sie ihn zuerst wieder her.',
   truncated: 'Nur der Anfang dieser Dateien wird verglichen.',
   download: (side: string) => `Herunterladen: ${side}`,
   openHint: 'Der nicht gewählte Inhalt bleibt im Versionsverlauf.',
@@ -26,6 +31,7 @@ export const conflictsText = {
   useOther: 'Änderung übernehmen',
   keepBoth: 'Beide behalten',
   resolved: 'Der Konflikt ist gelöst.',
+  copiedTo: (place: string) => `Die Änderung wurde als Kopie in „${place}“ gespeichert.`,
   someone: 'Jemand',
   copyHint: (name: string) =>
     `Die abweichende Änderung wurde als „${name}“ gespeichert. Wenn Sie eine Seite wählen ` +

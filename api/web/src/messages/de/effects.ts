@@ -9,6 +9,10 @@ export const effectsText = {
   overSoftLimit: (name: string, used: string, limit: string) =>
     `„${name}“ belegt bereits ${used}, mehr als ${limit}. Die Kulanzfrist beginnt daher ` +
     'jetzt.',
+  overGrace: (name: string, used: string, limit: string) =>
+    `„${name}“ speichert bereits ${used}. Ein Limit von ${limit} lässt dafür keine ` +
+    'Kulanz, daher werden weitere Uploads sofort abgelehnt.',
+  uploadsRefused: 'Uploads abgelehnt',
   groupFolders: 'Teamordner im Besitz einer Gruppe',
   groupOwns: (names: string) =>
     `Das begrenzt zusammen die Teamordner, die der Gruppe gehören: ${names}. Was ihre ` +
@@ -22,6 +26,9 @@ export const effectsText = {
   overDefault: (limit: string, names: string) =>
     `Diese Benutzer belegen bereits mehr als ${limit} und können nichts mehr hochladen: ` +
     `${names}`,
+  defaultApplies: (name: string, used: string, limit: string) =>
+    `Dann gilt das Standardkontingent von ${limit}. „${name}“ speichert bereits ${used} ` +
+    'und kann nichts mehr hochladen.',
   noDefault: (limit: string) =>
     `Benutzer ohne eigenes Kontingent sind nicht mehr auf ${limit} begrenzt.`,
   replacesBudget: (name: string, old: string, limit: string) =>
@@ -42,6 +49,7 @@ export const effectsText = {
     `Links, die ab sofort nicht mehr funktionieren (${count}): ${names}`,
   linksShortened: (count: string, names: string) =>
     `Links, die früher ablaufen (${count}): ${names}`,
+  linksBy: (count: string, name: string) => `${count} von ${name}`,
   guestsLockedOut: (count: string, names: string) =>
     `Gäste, die sich nicht mehr anmelden können (${count}): ${names}`,
   guestsExpire: (count: string, names: string) =>
@@ -55,6 +63,9 @@ export const effectsText = {
   shorterMinimum: (age: string, old: string) =>
     'Die Frist, nach der die Dateien der Richtlinie endgültig gelöscht werden können, ' +
     `beträgt ${age} statt ${old}.`,
+  countsFromCreation: (age: string) =>
+    'Änderungen verlängern den Schutz nicht mehr. Dateien, deren Erstellung länger als ' +
+    `${age} zurückliegt, verlieren ihn jetzt.`,
   uncovered: (names: string) => `Die Richtlinie schützt nicht mehr: ${names}`,
   membersLoseAccess: (count: string) =>
     `Mitglieder, die den Zugriff über diese Gruppe verlieren: ${count}`,
@@ -66,6 +77,12 @@ export const effectsText = {
     `Diese bleiben ohne Eigentümer: ${names}. Um sie zu übergeben, starten Sie zuerst das ` +
     'Offboarding.',
   linksEnd: (count: string) => `Externe Links, die enden: ${count}`,
+  guestsOrphaned: (count: string, names: string) =>
+    `Gäste, die ohne neuen Verantwortlichen in 7 Tagen ablaufen (${count}): ${names}`,
+  addressDropped: (address: string) =>
+    '„Adresse in Links“ wird ebenfalls entfernt. Externe Links und Willkommenslinks ' +
+    `beginnen dann statt mit ${address} mit der eigenen Adresse des Knotens, die andere ` +
+    'vielleicht nicht erreichen.',
   exportLost: (time: string) =>
     `Der Export vom ${time} lässt sich nicht mehr herunterladen. Ein neuer enthält die ` +
     'Dateien in ihrem dann aktuellen Stand.',

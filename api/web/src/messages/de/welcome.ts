@@ -89,6 +89,9 @@ export const waitingText = {
   noLink: 'Kann sich noch nicht anmelden',
   invited: 'Eingeladen',
   undelivered: 'Willkommens-E-Mail fehlgeschlagen',
+  delayed: (count: string) =>
+    'E-Mails verzögern sich, daher fehlt eingeladenen Benutzern vielleicht noch ihr Link. ' +
+    `Nachrichten, die auf den Mailserver warten: ${count}`,
   undeliveredTo: (names: string) =>
     `Die Willkommens-E-Mail wurde nicht zugestellt an: ${names}. Korrigieren Sie die ` +
     'Adresse und senden Sie sie erneut, oder geben Sie einen Link weiter.',

@@ -18,6 +18,10 @@ export const conflictsText = {
   other: 'Conflicting change',
   differences: 'Differences',
   noContent: 'There is no content on this side.',
+  inTrash: 'The file is in the trash.',
+  folderInTrash: (folder: string, place: string) =>
+    `The folder “${folder}” is in the trash, with this file. If you keep the change, it ` +
+    `is saved as a copy in “${place}”. To keep it in its folder, restore that first.`,
   truncated: 'Only the start of these files is compared.',
   download: (side: string) => `Download: ${side}`,
   openHint: 'Content that you do not choose stays in the version history.',
@@ -25,6 +29,7 @@ export const conflictsText = {
   useOther: 'Use this change',
   keepBoth: 'Keep both',
   resolved: 'The conflict is resolved.',
+  copiedTo: (place: string) => `The change was saved as a copy in “${place}”.`,
   someone: 'Someone',
   copyHint: (name: string) =>
     `The conflicting change was saved as “${name}”. Choosing one side or merging moves ` +

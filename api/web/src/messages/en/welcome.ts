@@ -75,6 +75,9 @@ export const waitingText = {
   noLink: 'Cannot sign in yet',
   invited: 'Invited',
   undelivered: 'Welcome mail failed',
+  delayed: (count: string) =>
+    'Mail is delayed, so invited users may not have their link yet. Messages that wait ' +
+    `for the mail server: ${count}`,
   undeliveredTo: (names: string) =>
     `The welcome mail was not delivered to: ${names}. Correct the address and send it ` +
     'again, or pass a link on.',

@@ -19,6 +19,11 @@ export const conflictsText = {
   other: 'Cambio en conflicto',
   differences: 'Diferencias',
   noContent: 'No hay contenido en este lado.',
+  inTrash: 'El archivo está en la papelera.',
+  folderInTrash: (folder: string, place: string) =>
+    `La carpeta «${folder}» está en la papelera con este archivo. Si conservas el cambio, ` +
+    `se guarda como copia en «${place}». Para mantenerlo en su carpeta, restáurala ` +
+    'primero.',
   truncated: 'Solo se compara el inicio de estos archivos.',
   download: (side: string) => `Descargar: ${side}`,
   openHint: 'El contenido que no elijas queda en el historial de versiones.',
@@ -26,6 +31,7 @@ export const conflictsText = {
   useOther: 'Usar este cambio',
   keepBoth: 'Conservar ambos',
   resolved: 'Conflicto resuelto.',
+  copiedTo: (place: string) => `El cambio se guardó como copia en «${place}».`,
   someone: 'Alguien',
   copyHint: (name: string) =>
     `El cambio en conflicto se guardó como «${name}». Al elegir una versión o combinar, ` +

@@ -7,6 +7,10 @@ export const effectsText = {
     `«${name}» ya ocupa ${used}, así que un límite de ${limit} rechazará nuevas subidas.`,
   overSoftLimit: (name: string, used: string, limit: string) =>
     `«${name}» ya ocupa ${used}, más de ${limit}, así que el periodo de gracia empieza ` + 'ahora.',
+  overGrace: (name: string, used: string, limit: string) =>
+    `«${name}» ya almacena ${used}. Un límite de ${limit} no deja margen de gracia, así ` +
+    'que las nuevas subidas se rechazan de inmediato.',
+  uploadsRefused: 'Subidas rechazadas',
   groupFolders: 'Carpetas de equipo de un grupo',
   groupOwns: (names: string) =>
     `Limita en conjunto las carpetas de equipo que pertenecen al grupo: ${names}. No limita ` +
@@ -18,6 +22,9 @@ export const effectsText = {
   limitsNothing: 'No limita nada: el grupo no tiene carpetas de equipo',
   overDefault: (limit: string, names: string) =>
     `Estos usuarios ya ocupan más de ${limit} y no podrán subir nada más: ${names}`,
+  defaultApplies: (name: string, used: string, limit: string) =>
+    `Se aplicará la cuota predeterminada de ${limit}. «${name}» ya almacena ${used} y no ` +
+    'podrá subir nada más.',
   noDefault: (limit: string) =>
     `Los usuarios sin cuota propia dejarán de estar limitados a ${limit}.`,
   replacesBudget: (name: string, old: string, limit: string) =>
@@ -38,6 +45,7 @@ export const effectsText = {
     `Enlaces que dejarán de funcionar ahora (${count}): ${names}`,
   linksShortened: (count: string, names: string) =>
     `Enlaces que caducarán antes (${count}): ${names}`,
+  linksBy: (count: string, name: string) => `${count} de ${name}`,
   guestsLockedOut: (count: string, names: string) =>
     `Invitados que ya no podrán iniciar sesión (${count}): ${names}`,
   guestsExpire: (count: string, names: string) =>
@@ -50,6 +58,9 @@ export const effectsText = {
   shorterMinimum: (age: string, old: string) =>
     `Los archivos de la política podrán eliminarse definitivamente tras ${age} en lugar de ` +
     `${old}.`,
+  countsFromCreation: (age: string) =>
+    'Las modificaciones ya no prolongan la protección. Los archivos creados hace más de ' +
+    `${age} la pierden ahora.`,
   uncovered: (names: string) => `La política dejará de proteger: ${names}`,
   membersLoseAccess: (count: string) =>
     `Miembros que perderán el acceso que tienen mediante él: ${count}`,
@@ -59,6 +70,12 @@ export const effectsText = {
   foldersOrphaned: (names: string) =>
     `Se quedarán sin propietario: ${names}. Para traspasarlas, da de baja primero al ` + 'usuario.',
   linksEnd: (count: string) => `Enlaces externos que terminan: ${count}`,
+  guestsOrphaned: (count: string, names: string) =>
+    `Invitados que caducan en 7 días si no reciben otro responsable (${count}): ${names}`,
+  addressDropped: (address: string) =>
+    'También se quita «Dirección en los enlaces». Los enlaces externos y de bienvenida ' +
+    `empezarán por la dirección del nodo en lugar de ${address}, y puede que otros no ` +
+    'lleguen a ella.',
   exportLost: (time: string) =>
     `La exportación del ${time} ya no podrá descargarse. Una nueva contendrá los archivos ` +
     'tal como estén entonces.',

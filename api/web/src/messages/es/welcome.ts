@@ -87,6 +87,9 @@ export const waitingText = {
   noLink: 'Aún no puede iniciar sesión',
   invited: 'Invitación enviada',
   undelivered: 'Falló el correo de bienvenida',
+  delayed: (count: string) =>
+    'El correo se está retrasando y puede que los usuarios invitados aún no tengan su ' +
+    `enlace. Mensajes que esperan al servidor de correo: ${count}`,
   undeliveredTo: (names: string) =>
     `El correo de bienvenida no se entregó a: ${names}. Corrige la dirección y vuelve a ` +
     'enviarlo, o pasa un enlace.',

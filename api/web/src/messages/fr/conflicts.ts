@@ -20,6 +20,11 @@ export const conflictsText = {
   other: 'Modification en conflit',
   differences: 'Différences',
   noContent: 'Aucun contenu de ce côté.',
+  inTrash: 'Le fichier est dans la corbeille.',
+  folderInTrash: (folder: string, place: string) =>
+    `Le dossier « ${folder} » est dans la corbeille avec ce fichier. Si vous gardez la ` +
+    `modification, elle est enregistrée comme copie dans « ${place} ». Pour la garder ` +
+    'dans son dossier, restaurez-le d’abord.',
   truncated: 'Seul le début de ces fichiers est comparé.',
   download: (side: string) => `Télécharger\u00a0: ${side}`,
   openHint: 'Le contenu non retenu reste dans l’historique des versions.',
@@ -27,6 +32,7 @@ export const conflictsText = {
   useOther: 'Utiliser cette version',
   keepBoth: 'Garder les deux',
   resolved: 'Le conflit est résolu.',
+  copiedTo: (place: string) => `La modification a été enregistrée comme copie dans « ${place} ».`,
   someone: 'Quelqu’un',
   copyHint: (name: string) =>
     `La modification en conflit a été enregistrée sous «\u00a0${name}\u00a0». Choisir une ` +

@@ -8,6 +8,10 @@ export const effectsText = {
   overSoftLimit: (name: string, used: string, limit: string) =>
     `« ${name} » occupe déjà ${used}, soit plus de ${limit} : le délai de grâce commence ` +
     'maintenant.',
+  overGrace: (name: string, used: string, limit: string) =>
+    `« ${name} » stocke déjà ${used}. Une limite de ${limit} ne laisse aucune tolérance, ` +
+    'les nouveaux envois sont donc refusés aussitôt.',
+  uploadsRefused: 'Envois refusés',
   groupFolders: 'Dossiers d’équipe d’un groupe',
   groupOwns: (names: string) =>
     `Cela limite ensemble les dossiers d’équipe qui appartiennent au groupe : ${names}. Ce ` +
@@ -21,6 +25,9 @@ export const effectsText = {
   overDefault: (limit: string, names: string) =>
     `Ces utilisateurs occupent déjà plus de ${limit} et ne pourront plus rien envoyer : ` +
     `${names}`,
+  defaultApplies: (name: string, used: string, limit: string) =>
+    `Le quota par défaut de ${limit} s’appliquera. « ${name} » stocke déjà ${used} et ne ` +
+    'pourra plus rien envoyer.',
   noDefault: (limit: string) =>
     `Les utilisateurs sans quota propre ne seront plus limités à ${limit}.`,
   replacesBudget: (name: string, old: string, limit: string) =>
@@ -41,6 +48,7 @@ export const effectsText = {
     `Liens qui cessent de fonctionner maintenant (${count}) : ${names}`,
   linksShortened: (count: string, names: string) =>
     `Liens qui expireront plus tôt (${count}) : ${names}`,
+  linksBy: (count: string, name: string) => `${count} de ${name}`,
   guestsLockedOut: (count: string, names: string) =>
     `Invités qui ne pourront plus se connecter (${count}) : ${names}`,
   guestsExpire: (count: string, names: string) =>
@@ -54,6 +62,9 @@ export const effectsText = {
   shorterMinimum: (age: string, old: string) =>
     `Les fichiers de la règle pourront être supprimés définitivement après ${age} au lieu ` +
     `de ${old}.`,
+  countsFromCreation: (age: string) =>
+    'Les modifications ne prolongent plus la protection. Les fichiers créés il y a plus ' +
+    `de ${age} la perdent maintenant.`,
   uncovered: (names: string) => `La règle ne protégera plus : ${names}`,
   membersLoseAccess: (count: string) =>
     `Membres qui perdent l’accès obtenu par ce groupe : ${count}`,
@@ -64,6 +75,12 @@ export const effectsText = {
     `Ces dossiers restent sans propriétaire : ${names}. Pour les transmettre, traitez ` +
     'd’abord le départ de l’utilisateur.',
   linksEnd: (count: string) => `Liens externes qui prennent fin : ${count}`,
+  guestsOrphaned: (count: string, names: string) =>
+    `Invités qui expirent dans 7 jours sans nouveau responsable (${count}) : ${names}`,
+  addressDropped: (address: string) =>
+    '« Adresse dans les liens » est aussi supprimée. Les liens externes et de bienvenue ' +
+    `commenceront par l’adresse du nœud au lieu de ${address}, qui peut être inaccessible ` +
+    'aux autres.',
   exportLost: (time: string) =>
     `L’export du ${time} ne pourra plus être téléchargé. Un nouvel export contiendra les ` +
     'fichiers dans leur état du moment.',

@@ -89,6 +89,9 @@ export const waitingText = {
   noLink: 'Ne peut pas encore se connecter',
   invited: 'Invitation envoyée',
   undelivered: 'Échec de l’e-mail de bienvenue',
+  delayed: (count: string) =>
+    'Les e-mails sont retardés, les utilisateurs invités n’ont donc peut-être pas encore ' +
+    `leur lien. Messages en attente du serveur de messagerie : ${count}`,
   undeliveredTo: (names: string) =>
     `L’e-mail de bienvenue n’a pas été remis à : ${names}. Corrigez l’adresse et ` +
     'renvoyez-le, ou transmettez un lien.',

@@ -19,6 +19,11 @@ export const conflictsText = {
   other: 'Conflicterende wijziging',
   differences: 'Verschillen',
   noContent: 'Aan deze kant is geen inhoud.',
+  inTrash: 'Het bestand staat in de prullenbak.',
+  folderInTrash: (folder: string, place: string) =>
+    `De map ‘${folder}’ staat met dit bestand in de prullenbak. Als je de wijziging ` +
+    `houdt, komt die als kopie in ‘${place}’. Herstel de map eerst om haar daar te ` +
+    'houden.',
   truncated: 'Alleen het begin van deze bestanden wordt vergeleken.',
   download: (side: string) => `Downloaden: ${side}`,
   openHint: 'Inhoud die je niet kiest, blijft in de versiegeschiedenis.',
@@ -26,6 +31,7 @@ export const conflictsText = {
   useOther: 'Wijziging gebruiken',
   keepBoth: 'Beide houden',
   resolved: 'Het conflict is opgelost.',
+  copiedTo: (place: string) => `De wijziging is als kopie opgeslagen in ‘${place}’.`,
   someone: 'Iemand',
   copyHint: (name: string) =>
     `De conflicterende wijziging is opgeslagen als ‘${name}’. Kies je een kant of voeg je ` +

@@ -8,6 +8,10 @@ export const effectsText = {
     'geweigerd.',
   overSoftLimit: (name: string, used: string, limit: string) =>
     `‘${name}’ gebruikt al ${used}, meer dan ${limit}, dus de respijtperiode begint nu.`,
+  overGrace: (name: string, used: string, limit: string) =>
+    `‘${name}’ bewaart al ${used}. Een limiet van ${limit} laat daarvoor geen respijt, ` +
+    'dus nieuwe uploads worden meteen geweigerd.',
+  uploadsRefused: 'Uploads geweigerd',
   groupFolders: 'Teammappen van een groep',
   groupOwns: (names: string) =>
     `Dit beperkt samen de teammappen waarvan de groep eigenaar is: ${names}. Wat de leden ` +
@@ -19,6 +23,9 @@ export const effectsText = {
   limitsNothing: 'Beperkt niets: de groep heeft geen teammap',
   overDefault: (limit: string, names: string) =>
     `Deze gebruikers gebruiken al meer dan ${limit} en kunnen niets meer uploaden: ${names}`,
+  defaultApplies: (name: string, used: string, limit: string) =>
+    `Dan geldt het standaardquotum van ${limit}. ‘${name}’ bewaart al ${used} en kan ` +
+    'niets meer uploaden.',
   noDefault: (limit: string) =>
     `Gebruikers zonder eigen quotum zijn niet meer beperkt tot ${limit}.`,
   replacesBudget: (name: string, old: string, limit: string) =>
@@ -38,6 +45,7 @@ export const effectsText = {
   linksStop: (count: string, names: string) => `Links die nu niet meer werken (${count}): ${names}`,
   linksShortened: (count: string, names: string) =>
     `Links die eerder verlopen (${count}): ${names}`,
+  linksBy: (count: string, name: string) => `${count} van ${name}`,
   guestsLockedOut: (count: string, names: string) =>
     `Gasten die niet meer kunnen inloggen (${count}): ${names}`,
   guestsExpire: (count: string, names: string) =>
@@ -50,6 +58,9 @@ export const effectsText = {
   shorterMinimum: (age: string, old: string) =>
     `De bestanden van het beleid kunnen na ${age} definitief worden verwijderd, in plaats ` +
     `van na ${old}.`,
+  countsFromCreation: (age: string) =>
+    `Wijzigingen verlengen de bescherming niet meer. Bestanden die meer dan ${age} ` +
+    'geleden zijn gemaakt, verliezen die nu.',
   uncovered: (names: string) => `Het beleid beschermt niet meer: ${names}`,
   membersLoseAccess: (count: string) => `Leden die de toegang via deze groep verliezen: ${count}`,
   youInherit: (names: string) => `Jij wordt eigenaar van de teammappen van de groep: ${names}`,
@@ -59,6 +70,12 @@ export const effectsText = {
     `Deze blijven zonder eigenaar: ${names}. Offboard de gebruiker eerst om ze over te ` +
     'dragen.',
   linksEnd: (count: string) => `Externe links die stoppen: ${count}`,
+  guestsOrphaned: (count: string, names: string) =>
+    `Gasten die zonder nieuwe verantwoordelijke over 7 dagen verlopen (${count}): ` + `${names}`,
+  addressDropped: (address: string) =>
+    '‘Adres in links’ wordt ook verwijderd. Externe links en welkomstlinks beginnen dan ' +
+    `niet met ${address} maar met het eigen adres van de node, dat anderen misschien niet ` +
+    'bereiken.',
   exportLost: (time: string) =>
     `De export van ${time} kan niet meer worden gedownload. Een nieuwe bevat de bestanden ` +
     'zoals ze dan zijn.',

@@ -87,6 +87,9 @@ export const waitingText = {
   noLink: 'Kan nog niet inloggen',
   invited: 'Uitgenodigd',
   undelivered: 'Welkomstmail mislukt',
+  delayed: (count: string) =>
+    'E-mail is vertraagd, dus uitgenodigde gebruikers hebben hun link misschien nog niet. ' +
+    `Berichten die op de mailserver wachten: ${count}`,
   undeliveredTo: (names: string) =>
     `De welkomstmail is niet bezorgd bij: ${names}. Verbeter het adres en verstuur de mail ` +
     'opnieuw, of geef een link door.',
