@@ -155,7 +155,7 @@ test('a member learns whose items Empty trash includes', async ({ page, user, cr
 
 test('a restored file is not open to the link of its deleted folder', async ({ user }) => {
   const [file] = await user.putFiles({ 'Offers/spring.txt': 'x', 'Offers/old.txt': 'y' });
-  const url = await createLink(user, '/Offers', 'download');
+  const url = await createLink(user, '/Offers', 'DOWNLOAD');
   const read = async () => (await fetch(url)).text();
   expect(await read()).toContain('spring.txt');
   await user.api('DELETE', `/folders/${(await user.item('/Offers')).id}`);
