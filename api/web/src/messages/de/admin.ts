@@ -205,7 +205,7 @@ export const adminText = {
     description: 'Sie gelten für Ihre gesamte Organisation.',
     storage: 'Speicher',
     maxFileSize: 'Max. Dateigröße',
-    defaultQuota: 'Kontingent neuer Teamordner',
+    defaultQuota: 'Kontingent neuer Teamordner und persönlicher Ordner',
     dedup: 'Daten nicht hochladen, wenn sie schon',
     dedupScopes: {
       share: 'im selben Teamordner liegen',

@@ -193,7 +193,7 @@ export const adminText = {
     description: 'These apply to your whole organization.',
     storage: 'Storage',
     maxFileSize: 'Largest file',
-    defaultQuota: 'Quota of a new team folder',
+    defaultQuota: 'Quota of a new team folder or personal folder',
     dedup: 'Skip uploading data that is already',
     dedupScopes: { share: 'in the same team folder', tenant: 'anywhere in the organization' },
     dedupHint: 'The wider choice saves traffic, but lets a user test whether some content exists.',

@@ -204,7 +204,7 @@ export const adminText = {
     description: 'Se aplican a toda tu organización.',
     storage: 'Almacenamiento',
     maxFileSize: 'Tamaño máx. de archivo',
-    defaultQuota: 'Cuota de una carpeta de equipo nueva',
+    defaultQuota: 'Cuota de una carpeta de equipo o personal nueva',
     dedup: 'No subir datos que ya estén',
     dedupScopes: {
       share: 'en la misma carpeta de equipo',

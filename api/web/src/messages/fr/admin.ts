@@ -208,7 +208,7 @@ export const adminText = {
     description: 'Ils s’appliquent à toute votre organisation.',
     storage: 'Stockage',
     maxFileSize: 'Taille max. par fichier',
-    defaultQuota: 'Quota d’un nouveau dossier d’équipe',
+    defaultQuota: 'Quota d’un nouveau dossier d’équipe ou personnel',
     dedup: 'Ne pas importer les données déjà présentes',
     dedupScopes: { share: 'dans le même dossier d’équipe', tenant: 'dans toute l’organisation' },
     dedupHint:

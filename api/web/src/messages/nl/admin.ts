@@ -204,7 +204,7 @@ export const adminText = {
     description: 'Deze gelden voor je hele organisatie.',
     storage: 'Opslag',
     maxFileSize: 'Max. bestandsgrootte',
-    defaultQuota: 'Quotum van nieuwe teammappen',
+    defaultQuota: 'Quotum van nieuwe teammappen en persoonlijke mappen',
     dedup: 'Gegevens niet uploaden als ze al',
     dedupScopes: { share: 'in dezelfde teammap staan', tenant: 'ergens in de organisatie staan' },
     dedupHint:
