@@ -95,7 +95,7 @@ impl Files<'_> {
         }
     }
 
-    /// Keeps the clients working during a rolling upgrade. A taken name fails, and there is no undo.
+    /// Keeps clients working during a rolling upgrade. A taken name fails, and there is no undo.
     async fn run_singly(
         &self,
         action: BulkAction,

@@ -64,7 +64,8 @@ async fn resolve(
     let exact = found.iter().find(|item| place.names.last().is_some_and(|it| it == item.name()));
     let item = exact.or(found.first()).ok_or_else(|| {
         Failure::not_found(format!("{} is not in the trash", place.shown())).hint(
-            "scaidrive trash SHARE lists what you may read; for anything else, ask an administrator",
+            "scaidrive trash SHARE lists what you may read; for anything else, \
+             ask an administrator",
         )
     })?;
     Ok(Some((item.id().to_owned(), Some(place))))

@@ -187,7 +187,7 @@ fn colleague_name(
     Ok(row.map(|row| guest::shown_name(viewer, user, row)))
 }
 
-/// The notice is shown to whoever may see the conflict, also after it is resolved.
+/// The notice is shown to each user who may see the conflict, also after it is resolved.
 fn of_conflict(
     tables: &dyn Reader,
     viewer: &Viewer,
