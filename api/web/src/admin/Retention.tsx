@@ -59,11 +59,11 @@ function findWeakening(
       ? [scopeText.types.tenant]
       : scopesOf(policy).flatMap(({ id, name }) => (keptIds.includes(id) ? [] : [name]));
   return [
-    days < old && effectsText.shorterMinimum(text.dayCount(days), text.dayCount(old)),
+    days < old && effectsText.shorterMinimum(effectsText.dayCount(days), effectsText.dayCount(old)),
     days > 0 &&
       trigger === 'creation' &&
       policy.trigger !== trigger &&
-      effectsText.countsFromCreation(text.dayCount(days)),
+      effectsText.countsFromCreation(effectsText.dayCount(days)),
     type !== 'tenant' && dropped.length > 0 && effectsText.uncovered(listNames(dropped)),
   ];
 }
@@ -280,7 +280,7 @@ export function Retention() {
           { header: text.trigger, hideOnPhone: true, cell: (row) => text.triggers[row.trigger] },
           {
             header: text.keeps,
-            cell: ({ minimum_days: days }) => (days ? text.dayCount(days) : text.nothing),
+            cell: ({ minimum_days: days }) => (days ? effectsText.dayCount(days) : text.nothing),
           },
           {
             header: text.action,

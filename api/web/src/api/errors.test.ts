@@ -11,8 +11,8 @@ test('a released server’s quota error says whose quota is full', () => {
     `This exceeds the quota that applies to the file's owner. ${ask}`,
     `This exceeds the quota of your sponsor, who invited you. ${ask}`,
   ].map((detail) => describeError({ code: 'QUOTA_EXCEEDED' }, detail));
-  const { quota, quotaOfOwner, quotaOfSponsor } = commonText.errors;
-  expect(shown).toEqual([quota, quotaOfOwner, quotaOfSponsor]);
+  const { quota, quotaNames, quotaOfOwner, quotaOfSponsor } = commonText.errors;
+  expect(shown).toEqual([`${quotaNames.user} ${quota}`, quotaOfOwner, quotaOfSponsor]);
 });
 
 test('a copy that cannot fit shows its size, and no advice about the trash', () => {

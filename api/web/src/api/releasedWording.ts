@@ -24,7 +24,7 @@ export function reasonFromReleasedWording(code: string, text: string): Reason {
     reason: 'quota_exceeded',
     params: {
       owner: text.includes('Ask them to free space') ? owner : undefined,
-      trash_helps: !text.includes('Ask an administrator for more space'),
+      level: text.includes('your quota') ? 'user' : undefined,
       needed_bytes: size && Number(size) * 1024 ** 'BKMGTPE'.indexOf(unit),
       needs_more: !!bound,
     },

@@ -2,7 +2,7 @@
 
 import type { Schemas } from '../api/client';
 import { formatBytes, formatNumber } from '../format';
-import { effectsText as text, retentionText } from '../messages';
+import { effectsText as text } from '../messages';
 import type { Effects } from './effects';
 
 export type Limit = number | null | undefined;
@@ -38,8 +38,8 @@ export async function retentionEffects(
     trash != null &&
       usage.trash_bytes > 0 &&
       (trash === 0 || Date.parse(await findTrashStart()) + trash * DAY_MS < Date.now()) &&
-      text.trashExpires(retentionText.dayCount(trash), formatBytes(usage.trash_bytes)),
-    versions && age != null && text.versionsExpire(retentionText.dayCount(age), versions),
+      text.trashExpires(text.dayCount(trash), formatBytes(usage.trash_bytes)),
+    versions && age != null && text.versionsExpire(text.dayCount(age), versions),
     versions && count != null && text.versionsTrimmed(formatNumber(count), versions),
   ];
 }

@@ -9,8 +9,8 @@ const TRANSLATED = Object.keys(LANGUAGES).filter((tag) => tag !== 'en');
  * All four load with the English text, so that no screen has to wait for a second file.
  */
 const WITH_SCREEN =
-  `access apiDocs carried changes comments conflicts consoleLists installed language links
-  notices people preview retained search sharing viewers withheld`.split(/\s+/);
+  `access apiDocs carried changes comments conflicts consoleLists effects installed language
+  links notices people preview retained search sharing viewers withheld`.split(/\s+/);
 
 /**
  * Makes each English module translate its exports. A central list would put all English text into

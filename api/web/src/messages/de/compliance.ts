@@ -95,7 +95,6 @@ export const retentionText = {
     quarantine: 'Vor Benutzern verbergen',
   },
   keeps: 'Frist',
-  dayCount: (days: number) => plural(days, 'Tag', 'Tage'),
   after: (action: string, days: number) => `Nach ${plural(days, 'Tag', 'Tagen')}: ${action}`,
   nothing: 'Keine',
   deleteWarning:

@@ -1,5 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
+import { plural } from './plural';
+
 export const effectsText = {
+  dayCount: (days: number) => plural(days, 'Tag', 'Tage'),
   replacesQuota: (name: string, old: string, limit: string) =>
     `„${name}“ hat bereits ein Kontingent von ${old}. Es wird durch ${limit} ersetzt.`,
   staysExempt: 'Das Kontingent bleibt ausgenommen und begrenzt daher nichts.',

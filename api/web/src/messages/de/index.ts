@@ -5,7 +5,7 @@ export default import.meta.glob<object>(
     '!./{console,plural}.ts',
     '!./{account,admin,compliance,connect,credentials,devices,guests,secondFactor}.ts',
     '!./{accountLinks,antivirus,auditEvents,backupRestore,backups,brand,cluster,connectors}.ts',
-    '!./{auditFields,cors,directory,effects,encryption,lostFiles,offboarding,overview,providers}.ts',
+    '!./{auditFields,cors,directory,encryption,lostFiles,offboarding,overview,providers}.ts',
     '!./{singleSignOn,tenants,unreadable,webhooks,welcome}.ts',
   ],
   { eager: true },

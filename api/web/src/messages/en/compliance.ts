@@ -86,7 +86,6 @@ export const retentionText = {
     quarantine: 'Hide from users',
   },
   keeps: 'Keeps',
-  dayCount: (days: number) => plural(days, 'day'),
   after: (action: string, days: number) => `${action} after ${plural(days, 'day')}`,
   nothing: 'None',
   deleteWarning: 'Its files can be permanently deleted again. Past actions are not undone.',

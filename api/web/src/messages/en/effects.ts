@@ -1,4 +1,7 @@
+import { plural } from './plural';
+
 export const effectsText = {
+  dayCount: (days: number) => plural(days, 'day'),
   replacesQuota: (name: string, old: string, limit: string) =>
     `“${name}” already has a quota of ${old}. This replaces it with ${limit}.`,
   staysExempt: 'The quota stays exempt, so it limits nothing.',

@@ -94,7 +94,6 @@ export const retentionText = {
     quarantine: 'Ocultar a los usuarios',
   },
   keeps: 'Plazo',
-  dayCount: (days: number) => plural(days, 'día', 'días'),
   after: (action: string, days: number) => `${action} tras ${plural(days, 'día', 'días')}`,
   nothing: 'Ninguna',
   deleteWarning:

@@ -1,5 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
+import { plural } from './plural';
+
 export const effectsText = {
+  dayCount: (days: number) => plural(days, 'día', 'días'),
   replacesQuota: (name: string, old: string, limit: string) =>
     `«${name}» ya tiene una cuota de ${old}. Se sustituirá por ${limit}.`,
   staysExempt: 'La cuota sigue exenta, así que no limita nada.',

@@ -97,7 +97,6 @@ export const retentionText = {
     quarantine: 'Masquer aux utilisateurs',
   },
   keeps: 'Durée',
-  dayCount: (days: number) => plural(days, 'jour', 'jours'),
   after: (action: string, days: number) => `${action} après ${plural(days, 'jour', 'jours')}`,
   nothing: 'Aucune',
   deleteWarning:

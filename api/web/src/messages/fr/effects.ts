@@ -1,5 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
+import { plural } from './plural';
+
 export const effectsText = {
+  dayCount: (days: number) => plural(days, 'jour', 'jours'),
   replacesQuota: (name: string, old: string, limit: string) =>
     `« ${name} » a déjà un quota de ${old}. Il sera remplacé par ${limit}.`,
   staysExempt: 'Le quota reste exempté et ne limite donc rien.',

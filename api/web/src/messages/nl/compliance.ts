@@ -95,7 +95,6 @@ export const retentionText = {
     quarantine: 'Verbergen voor gebruikers',
   },
   keeps: 'Termijn',
-  dayCount: (days: number) => plural(days, 'dag', 'dagen'),
   after: (action: string, days: number) => `${action} na ${plural(days, 'dag', 'dagen')}`,
   nothing: 'Geen',
   deleteWarning:

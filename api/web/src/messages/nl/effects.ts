@@ -1,5 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
+import { plural } from './plural';
+
 export const effectsText = {
+  dayCount: (days: number) => plural(days, 'dag', 'dagen'),
   replacesQuota: (name: string, old: string, limit: string) =>
     `‘${name}’ heeft al een quotum van ${old}. Dit wordt vervangen door ${limit}.`,
   staysExempt: 'Het quotum blijft vrijgesteld en beperkt dus niets.',
