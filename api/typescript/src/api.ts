@@ -119,8 +119,13 @@ interface Untyped extends Common {
   parseAs?: ParseAs;
 }
 
-/** OAuth's operations take forms. */
-export const FORM_PATHS = ['/api/v1/auth/device', '/api/v1/auth/revoke', '/api/v1/auth/token'];
+/** The operations that take forms. */
+export const FORM_PATHS = [
+  '/api/v1/archive',
+  '/api/v1/auth/device',
+  '/api/v1/auth/revoke',
+  '/api/v1/auth/token',
+];
 
 function fillPath(template: string, values: Values = {}): string {
   return template.replace(/\{(\w+)\}/g, (_, name: string) => {

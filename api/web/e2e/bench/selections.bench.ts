@@ -63,8 +63,7 @@ for (const count of SIZES) {
       printRow(`${name} ${count}, API`, baseline);
       printRow(`${name} ${count}, web`, cost, baseline);
     };
-    const change = (fields: object) => () =>
-      applyToAll(program, theirs, fields);
+    const change = (fields: object) => () => applyToAll(program, theirs, fields);
     const folder = (id?: string | null) => `${node.url}/files/${user.shareId}/${id}`;
     await user.signIn(page);
 

@@ -17,7 +17,9 @@ import { chooseFiles } from '../upload/pick';
 import { useChecklistState } from './preference';
 import { type Step, type StepName, useSteps } from './steps';
 
-const ProfileDialog = lazy(async () => ({ default: (await import('./ProfileDialog')).ProfileDialog }));
+const ProfileDialog = lazy(async () => ({
+  default: (await import('./ProfileDialog')).ProfileDialog,
+}));
 
 const PAGES: Record<Exclude<StepName, 'profile'>, string> = {
   company: '/admin/settings',

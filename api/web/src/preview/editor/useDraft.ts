@@ -46,7 +46,10 @@ export function useDraft(file: FileItem, opened: DecodedText) {
       const used: TextFormat = remedy === 'utf-8' ? { ...format, encoding: 'utf-8' } : format;
       setFormat(used);
       if (remedy === 'restore') {
-        const params = { path: { type: file.type, id: file.id }, query: { with_folders: true, for_edit: true } };
+        const params = {
+          path: { type: file.type, id: file.id },
+          query: { with_folders: true, for_edit: true },
+        };
         await api.POST('/api/v1/trash/{type}/{id}/restore', { params });
         await refreshFiles();
       }
