@@ -42,6 +42,7 @@ fn the_manual_lists_every_limit_with_its_size() {
     expected.extend([
         ("File content", size(limits::FILE_MAX_DEFAULT)),
         ("Batch", size(limits::BATCH_BYTES_MAX as u64)),
+        ("Drop zone batch", size(limits::BATCH_BYTES_MAX as u64)),
         ("Drop zone upload", format!("{} files", api_files::external::DROP_ZONE_FILES_MAX)),
         ("Nextcloud bulk upload", format!("{} files", limits::BATCH_ITEMS_MAX)),
     ]);

@@ -200,7 +200,7 @@ fn the_same_content_is_no_new_version_and_an_old_base_is_a_conflict() {
 }
 
 #[test]
-fn a_subtree_with_something_denied_is_neither_deleted_nor_copied() {
+fn a_subtree_with_something_denied_is_neither_deleted_nor_moved() {
     let mut tree = Tree::new();
     let folder = tree.folder(None, "shared");
     let file = tree.file(Some(folder), "private", 1);
@@ -217,7 +217,6 @@ fn a_subtree_with_something_denied_is_neither_deleted_nor_copied() {
     let to = tree.place(None);
     for command in [
         ItemCommand::Delete { item },
-        ItemCommand::Copy { item, to, name: Some("copy".to_owned()) },
         ItemCommand::Move { item, to, name: Some("moved".to_owned()) },
     ] {
         assert_eq!(tree.run(bob, command), Err(Refusal::PermissionDenied));

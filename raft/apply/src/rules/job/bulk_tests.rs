@@ -1,6 +1,6 @@
 //! Bulk operations: their results, their undo, their jobs, and restores into deleted folders.
 
-use node_base::{FileId, FolderId, JobId, NodeId, Permission, Role, UserId};
+use node_base::{FileId, FolderId, JobId, NodeId, Permission, UserId};
 use raft_meta::query::trash::{self, TrashScope};
 use raft_meta::query::{self, bulk};
 use raft_schema::caller::Caller;
@@ -115,13 +115,6 @@ fn paths(tree: &Tree, user: UserId) -> Vec<String> {
     found
 }
 
-/// Makes Bob a contributor who cannot read the folder.
-fn hide_from_bob(tree: &mut Tree, folder: FolderId) {
-    let (share, bob) = (tree.place(None).share, tree.fixture.bob);
-    tree.fixture.join(share, bob, Role::Contributor);
-    deny_bob(tree, folder, Permission::Read);
-}
-
 fn deny_bob(tree: &mut Tree, folder: FolderId, permission: Permission) {
     let (ann, bob) = (tree.fixture.ann, tree.fixture.bob);
     let deny = PermissionCommand::AddEntry {
@@ -199,7 +192,7 @@ fn a_restore_returns_to_the_path_with_its_restrictions() {
     let top = tree.folder(None, "top");
     let secret = tree.folder(Some(top), "secret");
     let [first, second, _] = [1, 2, 3].map(|n| tree.file(Some(secret), &format!("f{n}"), n));
-    hide_from_bob(&mut tree, secret);
+    deny_bob(&mut tree, secret, Permission::Read);
     let whole = paths(&tree, ann);
     tree.run(ann, ItemCommand::Delete { item: ItemId::File(first) }).unwrap();
     tree.run(ann, ItemCommand::Delete { item: ItemId::Folder(top) }).unwrap();
@@ -215,11 +208,10 @@ fn a_restore_returns_to_the_path_with_its_restrictions() {
 #[test]
 fn a_restored_subfolder_takes_in_its_files_and_keeps_a_denial_of_writes() {
     let mut tree = Tree::new();
-    let (ann, bob, share) = (tree.fixture.ann, tree.fixture.bob, tree.place(None).share);
+    let (ann, bob) = (tree.fixture.ann, tree.fixture.bob);
     let top = tree.folder(None, "top");
     let docs = tree.folder(Some(top), "docs");
     let [first, _] = [1, 2].map(|n| tree.file(Some(docs), &format!("f{n}"), n));
-    tree.fixture.join(share, bob, Role::Contributor);
     deny_bob(&mut tree, docs, Permission::Write);
     let whole = paths(&tree, ann);
     tree.run(ann, ItemCommand::Delete { item: ItemId::Folder(top) }).unwrap();
@@ -251,7 +243,7 @@ fn a_restore_does_not_use_a_namesake_with_more_readers() {
     let secret = tree.folder(None, "plans");
     let kept = tree.file(Some(secret), "pay", 1);
     let other = tree.folder(None, "other");
-    hide_from_bob(&mut tree, secret);
+    deny_bob(&mut tree, secret, Permission::Read);
     tree.run(ann, ItemCommand::Delete { item: ItemId::Folder(secret) }).unwrap();
     let (item, to) = (ItemId::Folder(other), tree.place(None));
     tree.run(ann, ItemCommand::Move { item, to, name: Some("plans".to_owned()) }).unwrap();
@@ -269,7 +261,7 @@ fn a_copy_has_what_its_author_can_read() {
         let secret = tree.folder(Some(top), "secret");
         tree.file(Some(secret), "pay", 1);
         tree.file(Some(top), "open", 2);
-        hide_from_bob(&mut tree, secret);
+        deny_bob(&mut tree, secret, Permission::Read);
         run(&mut tree, bob, BulkAction::Copy, vec![into(folder(top), to, OnConflict::Fail)], rows);
         let mut copies = paths(&tree, ann);
         copies.retain(|path| path.starts_with("to/"));
@@ -327,7 +319,7 @@ fn the_trash_is_paged_searched_and_opened_within_permissions() {
     for name in ["a", "b", "z"] {
         tree.file(Some(top), name, 8);
     }
-    hide_from_bob(&mut tree, secret);
+    deny_bob(&mut tree, secret, Permission::Read);
     let mut items = vec![ItemId::Folder(top)];
     items.extend((1..=6).map(|n| ItemId::File(tree.file(None, &n.to_string(), n))));
     for item in items {

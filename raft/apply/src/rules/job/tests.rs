@@ -379,7 +379,7 @@ fn a_permission_lost_in_the_middle_fails_the_job() {
 
 /// The top folder has its own grant, so only the descendants lose READ.
 #[test]
-fn a_permission_lost_on_checked_descendants_fails_the_job() {
+fn a_copy_drops_staged_descendants_whose_permission_is_lost() {
     let mut sample = Sample::new();
     let (ann, bob) = (sample.tree.fixture.ann, sample.tree.fixture.bob);
     let grant = PermissionCommand::AddEntry {
@@ -394,7 +394,9 @@ fn a_permission_lost_on_checked_descendants_fails_the_job() {
     sample.stage_some(lease);
     let root = Target::Share(sample.tree.fixture.share);
     sample.deny(root, Permission::Read, AppliesTo::ThisAndChildren).expect("ann may");
-    assert_eq!(sample.finish(lease).failure, Some(JobFailure::Refused(Refusal::PermissionDenied)));
+    let before = sample.visible().len();
+    assert_eq!(sample.finish(lease).failure, None);
+    assert_eq!(sample.visible().len(), before + 1, "only the top folder is copied");
 }
 
 #[test]

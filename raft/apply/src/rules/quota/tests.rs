@@ -221,7 +221,7 @@ fn a_partners_threshold_is_reported_without_usage() {
 }
 
 #[test]
-fn the_limit_of_a_group_goes_with_it() {
+fn the_share_of_a_deleted_group_keeps_its_limit() {
     let mut scene = Scene::new();
     let (ann, root, tenant) = (scene.fixture.ann, scene.fixture.root, scene.fixture.tenant);
     let create =
@@ -237,7 +237,9 @@ fn the_limit_of_a_group_goes_with_it() {
     assert!(scene.put("a", 101).is_err());
     let delete = Command::Directory(DirectoryCommand::DeleteGroup { group });
     assert_eq!(scene.fixture.run(root, delete), Ok(CommandOutput::Done));
-    scene.put("a", 101).expect("the quota was deleted with its group");
+    let refused = scene.put("a", 101);
+    assert!(matches!(refused, Err(Refusal::QuotaExceeded { .. })), "{refused:?}");
+    scene.put("a", 100).expect("it fits");
 }
 
 #[test]
