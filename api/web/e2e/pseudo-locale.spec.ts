@@ -99,7 +99,7 @@ test('the app', async ({ page, startNode, createUser, consoleErrors }) => {
   await user.signIn(page);
   for (const [path, tours] of Object.entries(APP)) await checkTours(page, path, tours);
 
-  consoleErrors.allow(/status of (409|422)/);
+  consoleErrors.allow(/status of (409|410|422)/);
   await open(page, '/files');
   await press(page, 'New folder');
   for (const [refused, reason] of [

@@ -47,16 +47,27 @@ function RetainedNote({ entry }: { entry: Entry }) {
 
 /** Has the expiry, and stands in for the columns that have no room. */
 function Note({ entry }: { entry: Entry }) {
-  const isPhone = usePhone();
+  if (usePhone()) {
+    return (
+      <span className="item-lines item-note muted">
+        <span className="item-date-size">
+          <span>{entry.deleted_at && <Time value={entry.deleted_at} />}</span>
+          <span className="truncate">
+            <Location item={entry} />
+          </span>
+          <span>
+            <Person id={entry.deleted_by} />
+          </span>
+        </span>
+        <span className="truncate">
+          <KeptUntil entry={entry} />
+        </span>
+      </span>
+    );
+  }
   return (
     <span className="item-note muted truncate">
       <KeptUntil entry={entry} />
-      {isPhone && (
-        <>
-          {' · '}
-          <Person id={entry.deleted_by} />
-        </>
-      )}
       <span className="trash-location">
         {' · '}
         <Location item={entry} />
