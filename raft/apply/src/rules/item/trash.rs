@@ -168,6 +168,10 @@ fn restore_item(txn: &mut Txn<'_>, id: ItemId, with_folders: bool) -> Result<Ite
             super::view(txn, id)
         };
     }
+    if item.state == ItemState::Live {
+        // Taking an item out of its deleted folder is a move.
+        authorize::require(txn, &chain, needed(Permission::Read))?;
+    }
     if retained.is_none() {
         second_stage::lost_access::take(txn, (tenant, id))?;
     }
