@@ -119,6 +119,7 @@ export const test = base.extend<{ tab: Tab; user: User }, { node: ServerNode; fi
   firefox: [
     async ({}, use) => {
       const firefox = await launch({
+        headless: !process.env.DISPLAY,
         browser: 'firefox',
         executablePath: '/usr/bin/firefox-esr',
         timeout: 3 * TIMEOUT_MS,

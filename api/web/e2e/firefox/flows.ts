@@ -82,6 +82,7 @@ test('a selection of twelve files is one ZIP archive', async ({ tab, user }) => 
 });
 
 test('a pasted picture is uploaded and previewed', async ({ tab, user }) => {
+  test.skip(!process.env.DISPLAY, 'The clipboard of headless Firefox holds no pictures.');
   await user.putFiles({ 'Shots/notes.txt': 'notes' });
   await tab.signIn(user, `/files/${user.shareId}/${(await user.item('Shots')).id}`);
   await tab.expectText('.item-name', 'notes.txt');
