@@ -123,3 +123,24 @@ test('system files among chosen files are left out', async ({ page, user }, info
   await expectUploads(page, '1 upload finished');
   await expectNames(page, ['offer.docx']);
 });
+
+test('a choice of files survives a garbage collection', async ({ page, user }) => {
+  await user.signIn(page);
+  await page.evaluate(() => {
+    HTMLInputElement.prototype.click = function () {
+      Object.assign(window, { opened: new WeakRef(this) });
+    };
+  });
+  await button(page, 'Upload').click();
+  await choose(page, 'Upload files');
+  await page.requestGC();
+  await page.evaluate(() => {
+    const input = (Reflect.get(window, 'opened') as WeakRef<HTMLInputElement>).deref();
+    if (!input) throw new Error('The input of the open dialog was collected.');
+    const chosen = new DataTransfer();
+    chosen.items.add(new File(['text'], 'late.txt'));
+    input.files = chosen.files;
+    input.dispatchEvent(new Event('change'));
+  });
+  await expectNames(page, ['late.txt']);
+});

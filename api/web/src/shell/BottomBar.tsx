@@ -16,15 +16,12 @@ import { photoName } from '../installed/names';
 import { commonText, filesText, newFileText, shellText } from '../messages';
 import { useStore } from '../store';
 import { uploaderTo } from '../upload/checked';
-import { chooseFiles } from '../upload/pick';
+import { chooseFiles, openDialog } from '../upload/pick';
 import { useBrand } from './brand';
 import { type Destination, Navigation, useDestinations } from './Navigation';
 
 function takePhoto(onTaken: (file: File) => void): void {
-  const input = Object.assign(document.createElement('input'), { type: 'file', accept: 'image/*' });
-  input.setAttribute('capture', 'environment');
-  input.onchange = () => [...(input.files ?? [])].forEach(onTaken);
-  input.click();
+  openDialog({ accept: 'image/*', capture: 'environment' }, (files) => files.forEach(onTaken));
 }
 
 interface AddSheetProps {

@@ -21,25 +21,32 @@ export async function openFiles(picked: Picked[]): Promise<void> {
   await Promise.all(picked.map(open));
 }
 
+/** A browser may collect an input that nothing refers to, and the user's choice with it. */
+let lastInput: HTMLInputElement | undefined;
+
+/** Opens the dialog of a file input with these attributes. */
+export function openDialog(attributes: Record<string, string>, onChosen: (files: File[]) => void) {
+  const input = (lastInput = document.createElement('input'));
+  input.type = 'file';
+  for (const [name, value] of Object.entries(attributes)) input.setAttribute(name, value);
+  input.onchange = () => onChosen([...(input.files ?? [])]);
+  lastInput.click();
+}
+
+const DIALOGS = {
+  file: {},
+  files: { multiple: '' },
+  folder: { multiple: '', webkitdirectory: '' },
+};
+
 /** Opens the system's file dialog. */
 export function chooseFiles(
-  kind: 'file' | 'files' | 'folder',
+  kind: keyof typeof DIALOGS,
   onPicked: (picked: Picked[]) => void,
 ): void {
-  const input = document.createElement('input');
-  Object.assign(input, {
-    type: 'file',
-    multiple: kind !== 'file',
-    webkitdirectory: kind === 'folder',
-  });
-  input.onchange = () =>
-    onPicked(
-      [...(input.files ?? [])].map((file) => ({
-        path: file.webkitRelativePath || file.name,
-        file,
-      })),
-    );
-  input.click();
+  openDialog(DIALOGS[kind], (files) =>
+    onPicked(files.map((file) => ({ path: file.webkitRelativePath || file.name, file }))),
+  );
 }
 
 async function readEntry(entry: FileSystemEntry, path: string): Promise<Picked[]> {
