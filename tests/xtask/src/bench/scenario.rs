@@ -204,7 +204,7 @@ fn compare_small(bench: &Bench, files: &SmallFiles) -> Result<Vec<Row>, Failure>
         files.sync([&bench.first, &downloader], &[bench.node.pid()], &bench.scratch)?;
     Ok(vec![
         Row::versus("sync-small-files", up, rsync_up, "rsync --fsync to a daemon", 2.5),
-        Row::at_most("download-small-files", down, rsync_down, "rsync from a daemon", 1.15),
+        Row::at_most("download-small-files", down, rsync_down, "rsync from a daemon", 1.0),
     ])
 }
 

@@ -46,7 +46,7 @@ fn compare(binaries: &Path, scratch: &Path, tree: &Path) -> Result<Vec<Row>, Fai
     Ok(vec![
         Row::versus("tree-upload-bytes", up.bytes, peer_up.bytes, against, 0.8),
         Row::versus("tree-download-bytes", down.bytes, peer_down.bytes, against, 0.8),
-        Row::at_most("tree-upload", up.took, peer_up.took, against, 1.4),
+        Row::at_most("tree-upload", up.took, peer_up.took, against, 1.25),
         Row::at_most("tree-download", down.took, peer_down.took, against, 1.15),
     ])
 }
