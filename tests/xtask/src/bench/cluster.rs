@@ -15,6 +15,7 @@ mod nodes;
 mod operations;
 mod overload;
 mod quic;
+mod round_trips;
 mod small;
 mod users;
 
@@ -73,6 +74,7 @@ pub(crate) const SCENARIOS: &[(&str, Scenario)] = &[
     ("users", users::measure),
     ("operations", operations::measure),
     ("loss", loss::measure),
+    ("round-trips", round_trips::measure),
     ("quic", quic::measure),
     ("idle", idle::measure),
     ("failover", failover::measure),

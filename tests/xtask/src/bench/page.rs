@@ -51,6 +51,7 @@ const SUBJECTS: &[(&str, &str)] = &[
     ("users", "2,000 users who poll, list, save and search on three nodes for five minutes."),
     ("operations", "Growing, repairing, backing up and restoring a cluster of 130-byte files."),
     ("loss", "The slowdown of a 20 MiB upload at 1% packet loss between nodes."),
+    ("round-trips", "Round trips of 80 ms between three nodes, and from a client to one node."),
     ("quic", "Shard writes and reads between two nodes."),
     ("idle", "CPU time and disk writes in an idle minute of a three-node cluster."),
     ("failover", "The pause in writes and reads when the leader of three nodes is killed."),
@@ -68,7 +69,7 @@ const SUBJECTS: &[(&str, &str)] = &[
 ];
 
 /// The variables that change a size, without their prefix. A section's command shows those set.
-const SIZE_VARIABLES: [&str; 8] = [
+const SIZE_VARIABLES: [&str; 9] = [
     "BENCH_ROUNDS",
     "TREE_MB",
     "SCALE_FILES",
@@ -77,6 +78,7 @@ const SIZE_VARIABLES: [&str; 8] = [
     "USERS_SECONDS",
     "OPERATIONS_FILES",
     "OPERATIONS_PARTS",
+    "ROUND_TRIP_SAMPLES",
 ];
 
 /// Returns the sentence that names the commit, the profile and the machine of this run.
@@ -190,10 +192,14 @@ fn wrap(text: &str) -> String {
 
 fn render_row(row: &Row) -> String {
     let Row { name, ours, baseline, against, .. } = row;
-    if !row.has_target() {
+    if !row.has_target() && !row.is_measured() {
         return format!("| `{name}` | {ours} | ({against}) | | none |\n");
     }
     let number = |it: f64| format!("{it:.*}", if it > 0.0 && it < 0.1 { 4 } else { 2 });
+    if !row.has_target() {
+        let ratio = number(row.ratio());
+        return format!("| `{name}` | {ours} | {baseline}, {against} | {ratio} | none |\n");
+    }
     let side = if ours.is_rate() { "at least" } else { "at most" };
     let target = format!("{side} {}", number(row.bound));
     if !row.is_measured() {

@@ -1,10 +1,11 @@
-//! A TCP proxy on loopback that counts bytes and delays them like a slow link.
+//! A TCP and UDP proxy on loopback that counts bytes and delays them like a slow link.
 //!
 //! All connections share the link's rate in each direction, and a new connection waits one round
 //! trip for its handshake. Slow start, loss and packet headers are not modelled.
 
+use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, Shutdown, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
@@ -17,6 +18,11 @@ const PIECE_BYTES: usize = 16 << 10;
 const PIECES_MAX: usize = 4_096;
 /// A sender is not read while the link has this much to transmit.
 const QUEUE_MAX: Duration = Duration::from_millis(20);
+/// How often a thread that waits for datagrams checks whether the proxy has stopped.
+const STOP_INTERVAL: Duration = Duration::from_millis(200);
+
+/// A datagram with its arrival time, the socket that sends it on, and its destination.
+type Datagram = (Instant, Vec<u8>, Arc<UdpSocket>, SocketAddr);
 
 #[derive(Clone, Copy)]
 pub(crate) struct Link {
@@ -93,6 +99,52 @@ impl State {
         });
         Ok(())
     }
+
+    /// Delays the datagrams that `from` receives until the proxy stops. `route` returns the
+    /// outgoing socket and the destination for a sender.
+    fn relay_datagrams(
+        &self,
+        lane: &Lane,
+        from: &UdpSocket,
+        mut route: impl FnMut(SocketAddr) -> io::Result<(Arc<UdpSocket>, SocketAddr)>,
+    ) -> io::Result<()> {
+        from.set_read_timeout(Some(STOP_INTERVAL))?;
+        let (queue, datagrams) = mpsc::sync_channel::<Datagram>(PIECES_MAX);
+        std::thread::spawn(move || {
+            for (arrival, datagram, socket, destination) in datagrams {
+                std::thread::sleep(arrival.saturating_duration_since(Instant::now()));
+                // The receiver may be restarting, and senders expect loss.
+                let _ = socket.send_to(&datagram, destination);
+            }
+        });
+        let mut buffer = vec![0; usize::from(u16::MAX)];
+        while !self.is_stopped.load(Ordering::SeqCst) {
+            let Ok((count, sender)) = from.recv_from(&mut buffer) else { continue };
+            let arrival = lane.transmit(count, Instant::now()) + lane.link.round_trip / 2;
+            let (socket, destination) = route(sender)?;
+            // A full queue drops the datagram, as a router does.
+            let _ = queue.try_send((arrival, buffer[..count].to_vec(), socket, destination));
+        }
+        Ok(())
+    }
+
+    /// Gives each sender its own socket towards the server, so that replies find their way back.
+    fn serve_udp(self: &Arc<Self>, front: &Arc<UdpSocket>, server_port: u16) -> io::Result<()> {
+        let mut sockets: BTreeMap<SocketAddr, Arc<UdpSocket>> = BTreeMap::new();
+        let server = SocketAddr::from((Ipv4Addr::LOCALHOST, server_port));
+        self.relay_datagrams(&self.up, front, |client| {
+            if let Some(socket) = sockets.get(&client) {
+                return Ok((Arc::clone(socket), server));
+            }
+            let socket = Arc::new(UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?);
+            sockets.insert(client, Arc::clone(&socket));
+            let (state, front, back) = (Arc::clone(self), Arc::clone(front), Arc::clone(&socket));
+            std::thread::spawn(move || {
+                state.relay_datagrams(&state.down, &back, |_| Ok((Arc::clone(&front), client)))
+            });
+            Ok((socket, server))
+        })
+    }
 }
 
 /// Stops accepting connections when dropped.
@@ -117,10 +169,27 @@ impl Proxy {
                 }
                 let state = Arc::clone(&state);
                 std::thread::spawn(move || {
-                    if let Err(error) = state.serve(&client, server_port) {
+                    // The client learns of a server that is down from its closed connection.
+                    if let Err(error) = state.serve(&client, server_port)
+                        && error.kind() != io::ErrorKind::ConnectionRefused
+                    {
                         eprintln!("the proxy dropped a connection: {error}");
                     }
                 });
+            }
+        });
+        Ok(proxy)
+    }
+
+    /// Like [`Self::start`], and also relays UDP on the same port numbers, as nodes need it.
+    pub(crate) fn start_with_udp(server_port: u16, link: Link) -> Result<Self, Failure> {
+        let proxy = Self::start(server_port, link)?;
+        let front = UdpSocket::bind((Ipv4Addr::LOCALHOST, proxy.port));
+        let front = Arc::new(front.map_err(Failure::io("starting the proxy"))?);
+        let state = Arc::clone(&proxy.state);
+        std::thread::spawn(move || {
+            if let Err(error) = state.serve_udp(&front, server_port) {
+                eprintln!("the proxy stopped relaying UDP: {error}");
             }
         });
         Ok(proxy)
@@ -168,5 +237,24 @@ mod tests {
         drop(server);
         assert_eq!(io::read_to_string(&client).unwrap(), "ok");
         assert_eq!((proxy.take_counts(), proxy.take_counts()), ([7, 2], [0, 0]));
+    }
+
+    #[test]
+    fn a_reply_to_a_datagram_reaches_its_sender() {
+        let [server, first, second] = [(); 3].map(|()| {
+            let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+            socket.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+            socket
+        });
+        let link = Link { round_trip: Duration::from_millis(2), bits_per_second: 1e9 };
+        let proxy = Proxy::start_with_udp(server.local_addr().unwrap().port(), link).unwrap();
+        let front = SocketAddr::from((Ipv4Addr::LOCALHOST, proxy.port));
+        let mut byte = [0];
+        for (client, request) in [(&first, 1), (&second, 2), (&first, 3)] {
+            client.send_to(&[request], front).unwrap();
+            let (_, sender) = server.recv_from(&mut byte).unwrap();
+            server.send_to(&[byte[0] * 10], sender).unwrap();
+            assert_eq!((client.recv_from(&mut byte).unwrap(), byte), ((1, front), [request * 10]));
+        }
     }
 }

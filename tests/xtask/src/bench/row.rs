@@ -132,7 +132,7 @@ impl Row {
     }
 
     pub(crate) fn is_missed(&self) -> bool {
-        self.is_measured() && !self.holds()
+        self.has_target() && self.is_measured() && !self.holds()
     }
 
     /// Converts the ratio or its bound to a factor, which is above 1 where ours is better.
@@ -172,7 +172,13 @@ pub(crate) fn table(rows: &[Row]) -> String {
     );
     for row in rows {
         if !row.has_target() {
-            text += &format!("{:<width$} {:>12} {:53} {}\n", row.name, row.ours, "", row.against);
+            let compared = if row.is_measured() {
+                format!("{:>12} {:>8.4}", row.baseline, row.ratio())
+            } else {
+                String::new()
+            };
+            let Row { name, ours, against, .. } = row;
+            text += &format!("{name:<width$} {ours:>12} {compared:53} {against}\n");
             continue;
         }
         let [ratio, factor] = if row.is_measured() {
@@ -207,7 +213,7 @@ pub(crate) fn json(rows: &[Row], shrink: u64) -> Value {
                 "ratio": row.ratio(),
                 "bound": row.bound,
                 "factor": row.factor(row.ratio()),
-                "holds": row.is_measured().then(|| row.holds()),
+                "holds": (row.has_target() && row.is_measured()).then(|| row.holds()),
             })
         })
         .collect();
@@ -255,6 +261,13 @@ mod tests {
         let row = row(Figure::Seconds(1.0), Figure::Unknown);
         assert!(!row.is_measured() && table(std::slice::from_ref(&row)).contains("NOT MEASURED"));
         assert!(json(&[row], 1)["rows"][0]["holds"].is_null());
+    }
+
+    #[test]
+    fn a_row_without_a_target_shows_its_ratio_and_cannot_miss() {
+        let rows = [Row { bound: f64::NAN, ..row(Figure::Seconds(7.0), Figure::Seconds(2.0)) }];
+        assert!(!rows[0].is_missed() && table(&rows).contains("3.5000"));
+        assert!(json(&rows, 1)["rows"][0]["holds"].is_null());
     }
 
     #[test]

@@ -14,6 +14,7 @@ use crate::project::output;
 use super::super::baseline::free_port;
 use super::super::client::{Addresses, Client, Running, bytes_on_disk, order, token};
 use super::super::http::Connection;
+use super::super::proxy::{Link, Proxy};
 use super::{NODES, Setup};
 
 /// How long a cluster may take to form, and to become quiet.
@@ -25,12 +26,17 @@ pub(super) struct Cluster {
     pub(super) nodes: Vec<Running>,
     binaries: PathBuf,
     pub(super) home: PathBuf,
-    token: String,
+    pub(super) token: String,
+    /// In front of each node's cluster port, if the nodes are apart.
+    _proxies: Vec<Proxy>,
 }
 
-fn addresses(cluster_host: &str) -> Result<Addresses, Failure> {
-    let free = |host: &str| free_port().map(|port| format!("{host}:{port}"));
-    Ok(Addresses { clients: free("127.0.0.1")?, nodes: free(cluster_host)? })
+/// Returns a node's addresses. With a link, also returns the proxy through which others reach it.
+fn addresses(host: &str, link: Option<Link>) -> Result<(Addresses, Option<Proxy>), Failure> {
+    let port = free_port()?;
+    let proxy = link.map(|link| Proxy::start_with_udp(port, link)).transpose()?;
+    let clients = format!("127.0.0.1:{}", free_port()?);
+    Ok((Addresses { clients, nodes: format!("{host}:{port}") }, proxy))
 }
 
 /// Runs a `scaidrived` command on a data directory, and returns its output.
@@ -47,7 +53,12 @@ impl Cluster {
 
     /// Like [`Self::form`], with the traffic between nodes on the loopback address `host`.
     pub(super) fn form_on(binaries: &Path, scratch: &Path, host: &str) -> Result<Self, Failure> {
-        Self::form_with(binaries, scratch, host, None)
+        Self::form_with(binaries, scratch, host, None, None)
+    }
+
+    /// Like [`Self::form`], with a slow link between any two nodes.
+    pub(super) fn form_apart(setup: &Setup<'_>, link: Link) -> Result<Self, Failure> {
+        Self::form_with(setup.binaries, setup.scratch, "127.0.0.1", None, Some(link))
     }
 
     /// Like [`Self::form`], with encryption at rest under a key file.
@@ -55,7 +66,7 @@ impl Cluster {
         let key_file = setup.scratch.join("provider.key");
         let mut command = Command::new(setup.binaries.join("scaidrived"));
         output(command.args(["encryption", "new-key"]).arg(&key_file))?;
-        Self::form_with(setup.binaries, setup.scratch, "127.0.0.1", Some(&key_file))
+        Self::form_with(setup.binaries, setup.scratch, "127.0.0.1", Some(&key_file), None)
     }
 
     fn form_with(
@@ -63,12 +74,25 @@ impl Cluster {
         scratch: &Path,
         host: &str,
         key_file: Option<&Path>,
+        link: Option<Link>,
     ) -> Result<Self, Failure> {
         let (binaries, home) = (binaries.to_owned(), scratch.join("cluster"));
         let data = |number: usize| home.join(format!("node{number}"));
-        let all = (0..NODES).map(|_| addresses(host)).collect::<Result<Vec<_>, _>>()?;
+        let all = (0..NODES).map(|_| addresses(host, link));
+        let (all, proxies): (Vec<_>, Vec<_>) = all.collect::<Result<_, _>>()?;
+        let advertised: Vec<String> = (all.iter().zip(&proxies))
+            .map(|(own, proxy)| match proxy {
+                Some(proxy) => format!("{host}:{}", proxy.port),
+                None => own.nodes.clone(),
+            })
+            .collect();
+        let command = |word, number: usize| {
+            let mut command = order(&binaries, word, &data(number), &all[number - 1]);
+            command.args(["--advertise", &advertised[number - 1]]);
+            command
+        };
         let serve = |number: usize| {
-            let mut command = order(&binaries, "serve", &data(number), &all[number - 1]);
+            let mut command = command("serve", number);
             command.envs(key_file.map(|path| ("SCAIDRIVE_ENCRYPTION_KEY_FILE", path)));
             command
         };
@@ -78,17 +102,19 @@ impl Cluster {
             command.env("SCAIDRIVE_CHUNKS_CARE_SECONDS", "1");
             Running::spawn(command).map(|started| started.0)
         };
-        output(&mut order(&binaries, "init", &data(1), &all[0]))?;
+        output(&mut command("init", 1))?;
         let mut nodes = vec![start_eagerly(1)?];
         let uses = (NODES - 1).to_string();
         let secret = run_admin(&binaries, &data(1), &["join-token", "--uses", &uses])?;
         for number in 2..=NODES {
-            let mut join = order(&binaries, "join", &data(number), &all[number - 1]);
-            output(join.args(["--via", &all[0].nodes, "--token", secret.trim()]))?;
+            let mut join = command("join", number);
+            output(join.args(["--via", &advertised[0], "--token", secret.trim()]))?;
             nodes.push(start_eagerly(number)?);
         }
         let token = token(&binaries, &data(1))?;
-        let mut cluster = Self { nodes, binaries: binaries.clone(), home: home.clone(), token };
+        let _proxies = proxies.into_iter().flatten().collect();
+        let mut cluster =
+            Self { nodes, binaries: binaries.clone(), home: home.clone(), token, _proxies };
         cluster.wait_for(is_settled)?;
         if key_file.is_some() {
             let recovery = format!("--recovery-key-file={}/recovery.key", scratch.display());
@@ -109,17 +135,25 @@ impl Cluster {
 
     /// Waits for the repair scan that follows a start.
     pub(super) fn wait_until_scanned(&self) -> Result<(), Failure> {
-        self.wait_for(|status| status["health"]["is_settled"] == true)
+        self.wait_for(|status| status["health"]["is_settled"] == true).map(drop)
     }
 
-    fn wait_for(&self, is_reached: fn(&Value) -> bool) -> Result<(), Failure> {
+    /// Returns the leader's index in `nodes`.
+    pub(super) fn leader(&self) -> Result<usize, Failure> {
+        let status = self.wait_for(|status| status["leader"].is_u64())?;
+        Ok(status["leader"].as_u64().map_or(0, |number| number as usize - 1))
+    }
+
+    /// Returns the first status that `is_reached` accepts.
+    fn wait_for(&self, is_reached: fn(&Value) -> bool) -> Result<Value, Failure> {
         let start = Instant::now();
         loop {
             let printed =
                 run_admin(&self.binaries, &self.home.join("node1"), &["status", "--json"]);
             let printed = printed.unwrap_or_else(|failure| failure.to_string());
-            if is_reached(&serde_json::from_str(&printed).unwrap_or_default()) {
-                return Ok(());
+            let status = serde_json::from_str(&printed).unwrap_or_default();
+            if is_reached(&status) {
+                return Ok(status);
             }
             if start.elapsed() > TIMEOUT {
                 return Err(Failure::Output {
