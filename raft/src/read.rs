@@ -2,15 +2,22 @@
 //!
 //! The leader confirms its leadership and returns its commit index, and this node waits until it
 //! has applied that index. One request serves all reads that were waiting before it was sent.
+//!
+//! The leader confirms by learning that a quorum had no later vote when the read began. A
+//! follower's request confirms that with its own vote. Among three voters, the two are a
+//! quorum, so the read takes one round trip on any node.
 
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 
-use node_base::{Duration, backoff};
+use node_base::{Duration, NodeId, backoff, feature};
 use node_world::{Class, NetError};
+use openraft::ServerState;
 use raft_meta::TableError;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use crate::group::{Group, Leader};
+use crate::types::Vote;
+use crate::voters::Voters;
 use crate::wire::{Control, ControlReply, pack, unpack_reply};
 
 /// How fresh a read must be.
@@ -32,6 +39,9 @@ pub enum ReadError {
 }
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
+/// Later reads wait at most this long for a request in flight, before they send their own.
+const STAGGER: Duration = Duration::from_millis(5);
+const IN_FLIGHT_MAX: usize = 16;
 
 pub(crate) type ReadWaiter = oneshot::Sender<Result<Option<u64>, NoLeader>>;
 
@@ -63,7 +73,8 @@ impl Group {
             let result = match self.leader() {
                 Leader::This => self.leader_read_index().await,
                 Leader::Other(peer) => {
-                    let request = pack(*self.cluster.borrow(), &Control::ReadIndex);
+                    let request = self.read_request().await;
+                    let request = pack(*self.cluster.borrow(), &request);
                     let (node, allowed) = (peer.node, limit + self.delays.slack());
                     let call = self.world.net().call(peer, Class::Control, request, allowed);
                     let reply = tokio::select! {
@@ -94,6 +105,57 @@ impl Group {
         }
     }
 
+    async fn read_request(&self) -> Control<'static> {
+        let may_confirm = self.check_level(feature::FOLLOWER_READS).await.is_none();
+        // A vote is in the log before it is granted, while openraft's metrics may lag.
+        let Some(vote) = self.log.end().vote.filter(|_| may_confirm) else {
+            return Control::ReadIndex;
+        };
+        let applied = self.machine.progress().borrow().entry;
+        Control::ReadIndexWithVote { vote: vote.into(), applied }
+    }
+
+    /// Replies to a follower, which may have sent its vote and its last applied entry.
+    pub(crate) async fn handle_read(
+        self: &Arc<Self>,
+        follower: NodeId,
+        sent: Option<(Vote, Option<u64>)>,
+    ) -> ControlReply {
+        self.follower_reads.record(follower);
+        let index = match sent {
+            Some((vote, applied)) => self.read_index_with_vote(follower, vote, applied).await,
+            None => self.leader_read_index().await,
+        };
+        index.map_or(ControlReply::NotLeader, ControlReply::ReadIndex)
+    }
+
+    /// Returns the read index for a follower that had `vote` after its read began.
+    pub(crate) async fn read_index_with_vote(
+        self: &Arc<Self>,
+        follower: NodeId,
+        vote: Vote,
+        applied: Option<u64>,
+    ) -> Result<Option<u64>, NoLeader> {
+        let leader = self.node;
+        let confirmed = self.raft.with_raft_state(move |state| {
+            let voters = Voters::of(state.membership_state.effective().membership());
+            let is_confirmed = state.server_state == ServerState::Leader
+                && *state.vote_ref() == vote
+                && voters.is_quorum(|node| node == leader || node == follower);
+            // Until it has committed an entry of its own, a leader may not know all earlier commits.
+            state.committed.filter(|id| is_confirmed && id.leader_id == vote.leader_id)
+        });
+        let Some(committed) = confirmed.await.map_err(|_| NoLeader)? else {
+            return self.leader_read_index().await;
+        };
+        if applied < Some(committed.index) {
+            // The heartbeats bring the follower the commit index, which may be held back otherwise.
+            let group = Arc::clone(self);
+            drop(self.world.spawn(async move { group.leader_read_index().await }));
+        }
+        Ok(Some(committed.index))
+    }
+
     pub(crate) async fn leader_read_index(&self) -> Result<Option<u64>, NoLeader> {
         if self.is_transferring() {
             // The confirming heartbeats would keep the followers from electing the successor.
@@ -106,16 +168,25 @@ impl Group {
 
 /// Fetches one read index for each batch of waiting reads, until the node shuts down.
 pub(crate) async fn run(group: Weak<Group>, mut readers: mpsc::UnboundedReceiver<ReadWaiter>) {
+    let slots = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
     while let Some(first) = readers.recv().await {
+        let Ok(slot) = Arc::clone(&slots).acquire_owned().await else { return };
         let mut waiters = vec![first];
         while let Ok(next) = readers.try_recv() {
             waiters.push(next);
         }
         let Some(group) = group.upgrade() else { return };
-        let index = group.while_progressing(group.read_index()).await.unwrap_or(Err(NoLeader));
-        for waiter in waiters {
-            // The read may have timed out.
-            let _ = waiter.send(index);
+        let world = group.world.clone();
+        let mut request = Box::pin(async move {
+            let index = group.while_progressing(group.read_index()).await.unwrap_or(Err(NoLeader));
+            for waiter in waiters {
+                // The read may have timed out.
+                let _ = waiter.send(index);
+            }
+            drop(slot);
+        });
+        if world.within(STAGGER, &mut request).await.is_err() {
+            drop(world.spawn(request));
         }
     }
 }

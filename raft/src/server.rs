@@ -154,10 +154,9 @@ impl Group {
                 let proposals = proposals.iter().map(|proposal| request.slice_ref(proposal.0));
                 self.handle_forwarded(term, message, proposals.collect()).await
             }
-            Control::ReadIndex => {
-                self.follower_reads.record(from);
-                let index = self.leader_read_index().await;
-                index.map_or(ControlReply::NotLeader, ControlReply::ReadIndex)
+            Control::ReadIndex => self.handle_read(from, None).await,
+            Control::ReadIndexWithVote { vote, applied } => {
+                self.handle_read(from, Some((vote.into(), applied))).await
             }
             Control::Gossip(message) => {
                 if let Some(handle) = self.gossip_handler.get() {

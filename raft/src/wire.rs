@@ -165,6 +165,9 @@ pub(crate) enum Control<'a> {
     StopWrites,
     /// Asks whether the receiver has finished starting. Sent from feature level 7.
     IsServing,
+    /// Like `ReadIndex`, with the sender's vote and its last applied entry. Sent from feature
+    /// level 7.
+    ReadIndexWithVote { vote: VoteRecord, applied: Option<u64> },
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]

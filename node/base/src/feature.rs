@@ -363,3 +363,5 @@ pub const BULK_OPERATIONS: u32 = 7;
 pub const PARTIAL_COPIES: u32 = 7;
 /// The undo of a restore keeps the items that were changed after the restore.
 pub const CONDITIONAL_UNDO: u32 = 7;
+/// A follower that forms a quorum with the leader confirms its own read.
+pub const FOLLOWER_READS: u32 = 7;

@@ -21,14 +21,14 @@ async fn report_next_level(cluster: &Cluster, at: usize, node: u64) {
     report_levels(cluster, at, node, NEXT).await;
 }
 
-async fn report_levels(cluster: &Cluster, at: usize, node: u64, levels: Levels) {
+pub(super) async fn report_levels(cluster: &Cluster, at: usize, node: u64, levels: Levels) {
     let release = Release { version: "test".to_owned(), levels };
     let state = Command::Cluster(ClusterCommand::ReportRelease { release });
     commit(&cluster.nodes[at], NodeId(node), state).await;
 }
 
 /// Returns three nodes that have reached this version's newest level.
-async fn current_cluster(sim: &Sim) -> Cluster {
+pub(super) async fn current_cluster(sim: &Sim) -> Cluster {
     let cluster = Cluster::of_three(sim.clone()).await;
     for (at, node) in [(0, 1), (1, 2), (2, 3)] {
         report_levels(&cluster, at, node, LEVELS).await;

@@ -8,6 +8,7 @@ mod leaders;
 mod levels;
 mod lost_tail;
 mod overload;
+mod reads;
 mod recover;
 mod single;
 mod space;
