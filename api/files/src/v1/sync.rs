@@ -159,6 +159,8 @@ async fn changes(
         let lag = state.world.wall().since(oldest.at).as_secs_f64();
         state.metrics.cursor_lag_seconds.set(lag);
     }
+    // The page's query has brought this node up to date.
+    let call = call.local();
     let restrictions = match (stream, asked.restrictions) {
         (Stream::Share(share), Some(scope)) if !page.has_more => {
             super::restrictions::for_feed(&state, &call, share, scope, &page.changes).await
@@ -336,7 +338,7 @@ async fn acknowledge(
     let cursor = body.cursor;
     let (incarnation, position) = state
         .ops
-        .query(&call, move |tables, viewer| {
+        .precheck(&call, move |tables, viewer| {
             feed::require_visible(tables, viewer, share)?;
             feed::read_cursor(tables, viewer, Stream::Share(share), &cursor)
         })

@@ -10,7 +10,6 @@ use api_ops::OpError;
 use api_ops::files::{FileDetails, FileWrite, Files, StagedContent};
 use api_ops::meta::Refusal;
 use api_ops::meta::command::{FileDestination, ParentRef};
-use api_ops::meta::table::item::{Body as ItemBody, ItemId};
 use api_types::v1::attribute::AttributesQuery;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::{CreateFile, File, PutContentQuery};
@@ -140,6 +139,8 @@ struct Fields {
     /// The file name of the `file` part.
     part_name: Option<String>,
     details: FileDetails,
+    /// A field has set the executable bit.
+    is_bit_stated: bool,
     count: usize,
     /// The hashes of all names and values, which the idempotency key covers.
     digests: Vec<u8>,
@@ -173,7 +174,10 @@ impl Fields {
                 let time = value.map(|text| id::<Timestamp>("body", name, &text));
                 self.details.client_modified_at = time.transpose()?;
             }
-            "executable" => self.details.executable = flag(name, &value.unwrap_or_default())?,
+            "executable" => {
+                self.details.executable = flag(name, &value.unwrap_or_default())?;
+                self.is_bit_stated = true;
+            }
             "attributes" => {
                 if let Some(json) = value {
                     self.details.attributes = attributes::parse("body", &json)?;
@@ -267,28 +271,21 @@ pub(super) async fn put_content(
         // The commit checks both again.
         (call.if_revision, base) = (Some(vec![revision]), base.or(Some(version)));
     }
-    // A caller who may write but not read gets no metadata; the write decides what is refused.
-    let current = match state.ops.files(&call).stat(ItemId::File(file)).await {
-        Err(OpError::Refused(_)) if call.if_revision.is_none() => None,
-        view => view?.item,
-    };
-    let stored = current.and_then(|item| match item.body {
-        ItemBody::File(stored) => Some(stored),
-        ItemBody::Folder => None,
-    });
-    let executable = query.executable.or(stored.map(|stored| stored.executable));
     let details = FileDetails {
         mime_type: declared_type(&headers),
         client_modified_at: query.client_modified_at.map(Into::into),
-        executable: executable.unwrap_or_default(),
+        executable: query.executable.unwrap_or_default(),
         attributes: attributes::of_query(&attributes_query)?,
     };
     let destination = FileDestination::Replace { file, base };
     let files = state.ops.files(&call);
-    let (write, digests) = if format.multipart == Some(true) {
+    let mut is_bit_stated = query.executable.is_some();
+    let (mut write, digests) = if format.multipart == Some(true) {
         let form = Form::from_request(request, &state).await?;
         let mut fields = Fields { replaces: Some(destination), details, ..Fields::default() };
-        (Box::pin(receive_form(&files, &mut fields, form)).await?, fields.digests)
+        let write = Box::pin(receive_form(&files, &mut fields, form)).await?;
+        is_bit_stated |= fields.is_bit_stated;
+        (write, fields.digests)
     } else {
         let mut write = files.write(destination, details).await?;
         // Body limit: File content
@@ -298,6 +295,9 @@ pub(super) async fn put_content(
         }
         (write, Vec::new())
     };
+    if !is_bit_stated {
+        write.keep_executable();
+    }
     let view = place::committed(&state, call.tenant(), write.commit(&digests).await?)?;
     Ok(file_response(&call, &files.with_attributes(view).await?))
 }

@@ -98,6 +98,13 @@ impl Call {
         }
     }
 
+    /// Returns the same call for queries that do not ask the leader. They see at least what an
+    /// earlier query on this node saw, but may miss this call's own command.
+    #[must_use]
+    pub fn local(&self) -> Self {
+        Self { consistency: Consistency::Stale, ..self.clone() }
+    }
+
     /// Returns the idempotency key if the response depends on a query. Other responses can be
     /// reproduced from the command's stored output.
     pub(crate) fn key_if_queried(&self) -> Option<&IdempotencyKey> {
@@ -404,6 +411,22 @@ impl Ops {
     ) -> Result<T, OpError> {
         let read: Query = Box::new(|tables, viewer| Ok(erase(read(tables, viewer)?)));
         self.query_erased(call, read).await.map(restore)
+    }
+
+    /// Like [`Self::query`], for a check that a command repeats. Only a refusal is confirmed with
+    /// the leader, which saves a round trip.
+    ///
+    /// # Errors
+    /// As [`Self::query`].
+    pub async fn precheck<T: Send + 'static>(
+        &self,
+        call: &Call,
+        read: impl FnOnce(&dyn Reader, &Viewer) -> Result<T, Denied> + Clone + Send + 'static,
+    ) -> Result<T, OpError> {
+        match self.query(&Box::new(call.local()), read.clone()).await {
+            Err(OpError::Refused(_)) => self.query(call, read).await,
+            result => result,
+        }
     }
 
     #[inline(never)]

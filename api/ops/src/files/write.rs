@@ -1,6 +1,9 @@
 //! Writing one file from a stream of bytes.
 
+use futures_util::future::try_join;
 use node_base::{Permission, Sha256, Timestamp, UploadId, limits};
+use node_world::Task;
+use raft::Consistency;
 use raft_meta::access::Viewer;
 use raft_meta::chain::Chain;
 use raft_meta::command::item::CommitFile;
@@ -11,10 +14,10 @@ use raft_meta::command::{
     attribute,
 };
 use raft_meta::outcome::ResourceKind;
-use raft_meta::query::{Denied, directory, lock};
+use raft_meta::query::{Denied, directory, item, lock};
 use raft_meta::table::acl::Target;
 use raft_meta::table::attribute::AttributePatch;
-use raft_meta::table::item::ItemId;
+use raft_meta::table::item::{Body, ItemId};
 use raft_meta::{IdempotencyKey, Reader, Refusal, Scope, media_type};
 
 use super::{Files, Operation};
@@ -25,6 +28,8 @@ use crate::write::{FileWriter, WrittenContent};
 /// From this size, a commit without an idempotency key gets one. The node then repeats it after an
 /// election, which spares the client sending the content again.
 const KEYED_BYTES_MIN: u64 = 4 << 20;
+/// The most content that is accepted on a check of this node's replica alone.
+const UNCONFIRMED_BYTES_MAX: u64 = 1 << 20;
 
 /// What a write says about a file other than its name and content.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -62,7 +67,12 @@ pub struct FileWrite {
     size: u64,
     writer: FileWriter,
     expected: Option<Sha256>,
+    keeps_executable: bool,
+    /// Ends when this node has every write that was acknowledged before this one began.
+    catching_up: Option<CatchUp>,
 }
+
+type CatchUp = Task<Result<(), OpError>>;
 
 /// Content whose destination is not known yet. Dropping it deletes the chunks written so far.
 pub struct StagedContent {
@@ -130,7 +140,8 @@ impl Files<'_> {
     /// Starts writing a new file (requires CREATE) or a new version (requires WRITE).
     ///
     /// The permission is checked now, so that a client need not send content in vain, and again by
-    /// the commit.
+    /// the commit. If this node's replica allows the write, the first content is stored while the
+    /// leader confirms that.
     pub async fn write(
         &self,
         destination: FileDestination,
@@ -138,7 +149,7 @@ impl Files<'_> {
     ) -> Result<FileWrite, OpError> {
         let start = async {
             media_type::check(details.mime_type.as_deref())?;
-            let size_max = self.check_write(destination.clone()).await?;
+            let (size_max, catching_up) = self.begin_check(&destination, &details).await?;
             if !details.attributes.is_empty() {
                 self.check_attributes(&destination, &details.attributes).await?;
             }
@@ -153,13 +164,35 @@ impl Files<'_> {
                 size: 0,
                 writer,
                 expected: None,
+                keeps_executable: false,
+                catching_up,
             })
         };
         self.run(Operation::Write, start).await
     }
 
-    /// Returns the maximum file size, or the refusal that the commit would get.
-    pub(super) async fn check_write(&self, destination: FileDestination) -> Result<u64, OpError> {
+    async fn begin_check(
+        &self,
+        destination: &FileDestination,
+        details: &FileDetails,
+    ) -> Result<(u64, Option<CatchUp>), OpError> {
+        if self.call.consistency == Consistency::Linearizable && details.attributes.is_empty() {
+            let local = Box::new(self.call.local());
+            if let Ok((size_max, None)) = self.ops.files(&local).verdict(destination.clone()).await
+            {
+                let ops = self.ops.clone();
+                let catch_up = async move { ops.read_linearizable(|_| Ok(())).await };
+                return Ok((size_max, Some(self.ops.world.spawn(catch_up))));
+            }
+        }
+        Ok((self.check_write(destination.clone()).await?, None))
+    }
+
+    /// Returns the maximum file size, and the refusal that the commit would get.
+    async fn verdict(
+        &self,
+        destination: FileDestination,
+    ) -> Result<(u64, Option<Refusal>), OpError> {
         let check = self.ops.query(self.call, move |tables, viewer| {
             let refusal = match require_write(tables, viewer, &destination) {
                 Ok(()) => None,
@@ -170,7 +203,12 @@ impl Files<'_> {
             let size_max = tenant.map(|tenant| tenant.settings.max_file_size_bytes);
             Ok((size_max.unwrap_or(limits::FILE_MAX_DEFAULT), refusal))
         });
-        let (size_max, refusal) = check.await?;
+        check.await
+    }
+
+    /// Returns the maximum file size, or the refusal that the commit would get.
+    pub(super) async fn check_write(&self, destination: FileDestination) -> Result<u64, OpError> {
+        let (size_max, refusal) = self.verdict(destination).await?;
         let Some(refusal) = refusal else { return Ok(size_max) };
         match self.ops.withdraw(self.call).await {
             Ok(None) => Err(refusal.into()),
@@ -188,6 +226,11 @@ impl FileWrite {
         self.expected = Some(sha256);
     }
 
+    /// Gives a new version the executable bit of the current one, if the caller may read that.
+    pub fn keep_executable(&mut self) {
+        self.keeps_executable = true;
+    }
+
     /// Keeps the content, to give it another destination with [`Files::place`].
     pub fn into_staged(self) -> StagedContent {
         StagedContent { size_max: self.size_max, size: self.size, writer: self.writer }
@@ -199,6 +242,12 @@ impl FileWrite {
     /// [`Refusal::FileTooLarge`] above the tenant's maximum file size, or a storage failure.
     pub async fn push(&mut self, bytes: &[u8]) -> Result<(), OpError> {
         self.size += bytes.len() as u64;
+        if self.size > self.size_max.min(UNCONFIRMED_BYTES_MAX)
+            && let Some(catching_up) = self.catching_up.take()
+        {
+            let confirm = self.ops.confirm_write(&self.call, &self.destination, catching_up);
+            self.size_max = Box::pin(confirm).await?;
+        }
         check_size(self.size, self.size_max)?;
         self.writer.push(bytes).await
     }
@@ -211,16 +260,30 @@ impl FileWrite {
     /// # Errors
     /// The refusal, or why the content could not be stored or committed.
     pub async fn commit(self, request: &[u8]) -> Result<CommitResult, OpError> {
-        check_size(self.size, self.size_max)?;
-        let Self { ops, call, destination, details, writer, expected, .. } = self;
-        let finished = writer.finish().await?;
+        let Self { ops, call, destination, mut details, writer, expected, catching_up, .. } = self;
+        let finished = if let Some(catching_up) = catching_up {
+            let confirm = async {
+                let size_max = ops.confirm_write(&call, &destination, catching_up).await?;
+                Ok::<_, OpError>(check_size(self.size, size_max)?)
+            };
+            Box::pin(try_join(confirm, writer.finish())).await?.1
+        } else {
+            check_size(self.size, self.size_max)?;
+            writer.finish().await?
+        };
         if expected.is_some_and(|expected| expected != finished.sha256) {
             return Err(Refusal::ChecksumMismatch.into());
         }
         let call =
             call.with_body_digest(node_base::sha256(&[request, &finished.sha256.0].concat()));
-        if let Some(first) = ops.stored_output::<CommitOutput>(&call).await? {
+        // This node has caught up since the request began. The commit finds any later output.
+        let local = Box::new(call.local());
+        if let Some(first) = ops.stored_output::<CommitOutput>(&local).await? {
             return Ok(first.result);
+        }
+        if let (true, FileDestination::Replace { file, .. }) = (self.keeps_executable, &destination)
+        {
+            details.executable = ops.is_executable(&local, ItemId::File(*file)).await?;
         }
         let commit = {
             let (ops, call) = (ops.clone(), call.clone());
@@ -235,6 +298,27 @@ fn check_size(size: u64, limit: u64) -> Result<(), Refusal> {
 }
 
 impl Ops {
+    /// Repeats the check of a write once this node has caught up. Returns the maximum file size.
+    async fn confirm_write(
+        &self,
+        call: &Call,
+        destination: &FileDestination,
+        catching_up: CatchUp,
+    ) -> Result<u64, OpError> {
+        catching_up.await.map_err(|_| OpError::unavailable())??;
+        self.files(&call.local()).check_write(destination.clone()).await
+    }
+
+    async fn is_executable(&self, call: &Call, file: ItemId) -> Result<bool, OpError> {
+        match self.query(call, move |tables, viewer| item::get(tables, viewer, file)).await {
+            // A caller who may write but not read gets no metadata.
+            Err(OpError::Refused(_)) => Ok(false),
+            view => Ok(view?
+                .item
+                .is_some_and(|item| matches!(item.body, Body::File(file) if file.executable))),
+        }
+    }
+
     pub(super) async fn commit_file(
         &self,
         call: &Call,
