@@ -142,7 +142,7 @@ impl Group {
             let is_confirmed = state.server_state == ServerState::Leader
                 && *state.vote_ref() == vote
                 && voters.is_quorum(|node| node == leader || node == follower);
-            // Until it has committed an entry of its own, a leader may not know all earlier commits.
+            // Until it commits an entry of its own, a leader may not know all earlier commits.
             state.committed.filter(|id| is_confirmed && id.leader_id == vote.leader_id)
         });
         let Some(committed) = confirmed.await.map_err(|_| NoLeader)? else {

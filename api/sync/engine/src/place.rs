@@ -2,6 +2,7 @@
 //!
 //! A path can also start with `Shared with me:/NAME` or an item's id.
 
+mod ahead;
 mod anchor;
 mod create;
 
@@ -9,11 +10,13 @@ use api_client::{Client, Lookup};
 use api_types::v1::Item;
 use api_types::v1::folders::ROOT;
 use api_types::v1::shares::Share;
-use node_base::{Name, NameKey, NamePolicy, ShareId};
+use futures_util::future::join;
+use node_base::{Name, NameKey, NamePolicy};
 
+pub use self::ahead::{Ahead, Nearby};
 use self::anchor::Anchor;
 pub use self::anchor::{is_item_id, shared_list};
-pub use self::create::{create_folder, create_folders};
+pub use self::create::{create_folder, create_folders, create_folders_with};
 use crate::failure::{Exit, Failure};
 use crate::remote::items;
 
@@ -76,6 +79,15 @@ pub fn is_place(text: &str) -> bool {
 impl Place {
     /// Parses an argument and resolves its share.
     pub async fn read(client: &Client, text: &str) -> Result<Self, Failure> {
+        Ok(Self::read_ahead(client, text, &[]).await?.0)
+    }
+
+    /// Like [`Self::read`], and looks up these paths in the round trip that fetches the share.
+    pub async fn read_ahead(
+        client: &Client,
+        text: &str,
+        nearby: &[Nearby<'_>],
+    ) -> Result<(Self, Ahead), Failure> {
         let (share, path) = split(text);
         let names: Vec<String> =
             path.split('/').filter(|name| !name.is_empty()).map(str::to_owned).collect();
@@ -84,14 +96,14 @@ impl Place {
                 .hint("write the full path from the share's root, without '.' and '..'"));
         }
         let is_folder = path.is_empty() || path.ends_with('/');
-        let start = match Box::pin(anchor::find_anchor(client, share, &names)).await? {
-            Some(anchor) => Start::Item(Box::new(anchor)),
-            None => match find_share(client, share, text).await {
-                Err(failure) if failure.exit == Exit::NotFound => {
-                    let anchor = Box::pin(anchor::in_closed_share(client, share, &names, failure));
-                    Start::Item(Box::new(anchor.await?))
-                }
-                found => Start::Share(Box::new(found?)),
+        let at_item = |anchor| (Start::Item(Box::new(anchor)), Ahead::default());
+        let (start, ahead) = match Box::pin(anchor::find_anchor(client, share, &names)).await? {
+            Some(anchor) => at_item(anchor),
+            None => match Box::pin(in_share(client, (share, text), &names, nearby)).await {
+                Err(failure) if failure.exit == Exit::NotFound => at_item(
+                    Box::pin(anchor::in_closed_share(client, share, &names, failure)).await?,
+                ),
+                found => found?,
             },
         };
         let (id, name) = match &start {
@@ -99,21 +111,7 @@ impl Place {
             Start::Item(anchor) => (items::share_id(&anchor.item), share),
         };
         let share = ShareLabel { id: id.to_owned(), name: name.to_owned() };
-        Ok(Self { share, start, names, is_folder })
-    }
-
-    /// Looks up a path that follows a share's id, which need not wait for [`Self::read`]. If this
-    /// returns `None`, [`Self::find`] has the result or the error.
-    pub async fn find_early(client: &Client, text: &str) -> Option<Found> {
-        let (share, path) = split(text);
-        let names: Vec<&str> = path.split('/').filter(|name| !name.is_empty()).collect();
-        if names.is_empty() || share.parse::<ShareId>().is_err() {
-            return None;
-        }
-        match Box::pin(client.lookup(share, &format!("/{}", names.join("/")))).await.ok()? {
-            Lookup::Found(item) => Some(Found::Item(*item)),
-            Lookup::Missing | Lookup::Unsupported => None,
-        }
+        Ok((Self { share, start, names, is_folder }, ahead))
     }
 
     fn anchor(&self) -> Option<&Anchor> {
@@ -235,7 +233,10 @@ impl Place {
 
     /// Fails if the path does not exist.
     pub async fn find(&self, client: &Client) -> Result<Found, Failure> {
-        let found = self.lookup(client).await?;
+        self.existing(self.lookup(client).await?)
+    }
+
+    fn existing(&self, found: Option<Found>) -> Result<Found, Failure> {
         found.ok_or_else(|| Failure::not_found(format!("{}: no such file or folder", self.shown())))
     }
 
@@ -272,10 +273,26 @@ impl Place {
     }
 }
 
-/// Finds a share by id or name. `typed` is the whole argument, for a suggestion.
-async fn find_share(client: &Client, text: &str, typed: &str) -> Result<Share, Failure> {
+/// Fetches a share by id or name, together with the paths near `names`.
+async fn in_share(
+    client: &Client,
+    (share, typed): (&str, &str),
+    names: &[String],
+    nearby: &[Nearby<'_>],
+) -> Result<(Start, Ahead), Failure> {
+    let id = find_share_id(client, share, typed).await?;
+    let (record, ahead) = join(client.share(&id), Ahead::fetch(client, &id, names, nearby)).await;
+    let record = record.map_err(|error| match Failure::from(error) {
+        failure if id == share => failure.with_subject(share),
+        failure => failure,
+    })?;
+    Ok((Start::Share(Box::new(record)), ahead))
+}
+
+/// Returns the id for a share's id or name. `typed` is the whole argument, for a suggestion.
+async fn find_share_id(client: &Client, text: &str, typed: &str) -> Result<String, Failure> {
     if text.starts_with("shr_") && !text.contains([':', '/']) {
-        return client.share(text).await.map_err(|error| Failure::from(error).with_subject(text));
+        return Ok(text.to_owned());
     }
     let mine = client.my_shares().await?.shares;
     let mut known: Vec<(String, String)> = mine.into_iter().map(|one| (one.name, one.id)).collect();
@@ -287,7 +304,7 @@ async fn find_share(client: &Client, text: &str, typed: &str) -> Result<Share, F
     let ids: Vec<&str> =
         known.iter().filter(|(name, _)| name == text).map(|(_, id)| id.as_str()).collect();
     match ids.as_slice() {
-        [id] => Ok(client.share(id).await?),
+        [id] => Ok((*id).to_owned()),
         [] => {
             let names: Vec<&str> = known.iter().map(|(name, _)| name.as_str()).collect();
             let hint = match suggestion(typed, &names) {

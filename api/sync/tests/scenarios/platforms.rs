@@ -5,7 +5,7 @@ use std::sync::Arc;
 use api_sync_engine::copy;
 use api_sync_engine::failure::Failure;
 use api_sync_engine::host::{Host, HostConfig};
-use api_sync_engine::place::Place;
+use api_sync_engine::place::{Ahead, Place};
 use api_sync_engine::reconcile::outcome::Outcome;
 use simulator_machine::{MachineOptions, SimMachine, TimeLimits, User};
 
@@ -67,13 +67,16 @@ impl Computer {
     /// Downloads the folder `d`.
     async fn get(&self) -> Vec<Failure> {
         let (engine, place) = (self.person.engine(), self.place("d").await);
-        copy::get(&engine, &place, Some(ROOT.into()), true, None).await.expect("it runs")
+        let found = place.find(&engine.client).await.expect("found");
+        copy::get(&engine, (&place, found), Some(ROOT.into()), true, None).await.expect("it runs")
     }
 
     /// Uploads the folder `d`.
     async fn put(&self) -> Vec<Failure> {
         let (engine, place) = (self.person.engine(), self.place("").await);
-        copy::put(&engine, &["/sync/d".into()], place, true, &|_| ()).await.expect("it runs")
+        copy::put(&engine, &["/sync/d".into()], (place, Ahead::default()), true, &|_| ())
+            .await
+            .expect("it runs")
     }
 }
 

@@ -12,19 +12,18 @@ use futures_util::future::LocalBoxFuture;
 use futures_util::{StreamExt, stream};
 use node_base::{Name, NamePolicy};
 
-use super::{clashes, gather, partial};
+use super::{clashes, gather, partial, small};
 use crate::failure::{Exit, Failure};
 use crate::host::Host;
 use crate::local::disk::{FsCapabilities, Kind};
 use crate::local::scan;
 use crate::place::{Found, Place};
 use crate::state::Chunk;
-use crate::transfer::batch_download;
 use crate::transfer::chunking::{self, SMALL_MAX};
 use crate::transfer::download::{self, ChunkSource, DownloadSpec};
 use crate::transfer::engine::{Engine, TransferError};
 
-const IN_FLIGHT: usize = 8;
+pub(super) const IN_FLIGHT: usize = 8;
 
 /// Passes a file's content to `write`, until it ends or `write` returns false.
 pub fn read_content<'a>(
@@ -47,14 +46,14 @@ pub fn read_content<'a>(
 /// Downloads a file or a folder, and returns the failures of the folder's items.
 pub fn get<'a>(
     engine: &'a Engine,
-    place: &'a Place,
+    (place, found): (&'a Place, Found),
     target: Option<PathBuf>,
     recursive: bool,
     version: Option<u32>,
 ) -> LocalBoxFuture<'a, Result<Vec<Failure>, Failure>> {
     Box::pin(async move {
         let mut problems = Vec::new();
-        match place.find(&engine.client).await? {
+        match found {
             Found::Item(Item::File(file)) => {
                 let target = file_target(&engine.host, target, &file)?;
                 let wanted = match version {
@@ -63,7 +62,9 @@ pub fn get<'a>(
                 };
                 engine.progress.inc_length(wanted.size);
                 let finished = [wanted.target.clone()];
-                fetch(engine, wanted).await?;
+                for wanted in small::fetch(engine, vec![wanted], &mut Vec::new()).await? {
+                    fetch(engine, wanted).await?;
+                }
                 let host = engine.host.clone();
                 engine.world.blocking(move || partial::remove_leftovers(&host, &finished)).await;
             }
@@ -278,7 +279,7 @@ async fn fetch_folder(
     }
     engine.progress.inc_length(wanted.iter().map(|wanted| wanted.size).sum());
     let mut finished = Vec::new();
-    let wanted = fetch_batches(engine, wanted, &mut finished).await?;
+    let wanted = small::fetch(engine, wanted, &mut finished).await?;
     let fetched = wanted.into_iter().map(|wanted| async move {
         let (path, target) = (wanted.path.clone(), wanted.target.clone());
         fetch(engine, wanted).await.map(|()| target).map_err(|error| (path, error))
@@ -340,30 +341,4 @@ fn refuse_clashes(
         refused.extend(ids);
     }
     refused
-}
-
-/// Downloads the small files that do not exist locally, in batches. Returns all other files.
-async fn fetch_batches(
-    engine: &Engine,
-    files: Vec<DownloadSpec>,
-    finished: &mut Vec<PathBuf>,
-) -> Result<Vec<DownloadSpec>, TransferError> {
-    let (small, mut others): (Vec<DownloadSpec>, Vec<DownloadSpec>) =
-        files.into_iter().partition(|wanted| {
-            wanted.size <= batch_download::FILE_MAX
-                && matches!(engine.host.lookup(&wanted.target), Ok(None))
-        });
-    let batches = batch_download::batches(engine, small, |wanted| wanted.size);
-    let fetches = stream::iter(batches).map(|batch| batch_download::fetch(engine, batch));
-    let mut fetches = Box::pin(fetches.buffer_unordered(IN_FLIGHT));
-    while let Some(results) = fetches.next().await {
-        for (wanted, fetched) in results? {
-            if fetched.is_none() {
-                others.push(wanted);
-            } else {
-                finished.push(wanted.target);
-            }
-        }
-    }
-    Ok(others)
 }

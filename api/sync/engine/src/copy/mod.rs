@@ -6,6 +6,7 @@ mod get;
 pub mod partial;
 mod put;
 pub mod send;
+mod small;
 
 use futures_util::{Stream, StreamExt};
 

@@ -18,10 +18,9 @@ use crate::local::disk::{self, Kind};
 use crate::local::filter::{FOLDER_ICON, IGNORE_FILE, Selection, is_wastebasket};
 use crate::local::ignore_files::{IgnoreFiles, RemoteIgnoreFile, read_in};
 use crate::local::scan::{self, Scan, SkippedItem};
-use crate::place::{Found, Place, create_folders};
+use crate::place::{Ahead, Found, Place, create_folders_with};
 use crate::reconcile::filters::ignore_file::{fetch_above, fetch_or_warn, waiting_failure};
 use crate::state::Chunk;
-use crate::transfer::chunking::SMALL_MAX;
 use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::upload::{self, Destination, LARGE_MIN, Small, Source};
 
@@ -48,14 +47,15 @@ impl PlannedUpload {
 pub fn put<'a>(
     engine: &'a Engine,
     files: &'a [PathBuf],
-    target: Place,
+    (target, mut ahead): (Place, Ahead),
     recursive: bool,
     on_skipped: &'a dyn Fn(&[SkippedItem]),
 ) -> LocalBoxFuture<'a, Result<Vec<Failure>, Failure>> {
     Box::pin(async move {
-        let found = target.lookup(&engine.client).await?;
+        let found = ahead.lookup(&engine.client, &target).await?;
         let several = files.len() > 1;
-        let mut target = Target { place: target, found, several, items: None, created: None };
+        let mut target =
+            Target { place: target, found, ahead, several, items: None, created: None };
         let mut plan = Plan::default();
         let refused = refuse_clashing_arguments(
             &engine.host,
@@ -100,6 +100,7 @@ fn add_size(problem: &mut Failure, sizes: &BTreeMap<String, u64>) {
 struct Target {
     place: Place,
     found: Option<Found>,
+    ahead: Ahead,
     /// The command has more than one source.
     several: bool,
     /// The cached listing.
@@ -109,6 +110,11 @@ struct Target {
 }
 
 impl Target {
+    /// Returns the id of a folder at or near the destination, and creates it if it is missing.
+    async fn folder(&mut self, engine: &Engine, place: &Place) -> Result<String, Failure> {
+        create_folders_with(&engine.client, place, std::mem::take(&mut self.ahead)).await
+    }
+
     fn is_missing(&self) -> Failure {
         Failure::not_found(format!("{} is not an existing folder", self.place.shown()))
             .hint("to create a folder, use a new name and end the path with a slash")
@@ -238,7 +244,8 @@ async fn plan_one(
                 Some(_) if !again => place.join(name),
                 Some(_) | None => place.clone(),
             };
-            plan_folder(engine, &place, &resolved, plan).await
+            let root = target.folder(engine, &place).await?;
+            plan_folder(engine, &place, root, &resolved, plan).await
         }
         Some(Kind::Folder { .. }) => Err(Failure::usage(format!("{} is a folder", file.display()))
             .hint("add -r to upload the folder and its contents")),
@@ -266,7 +273,7 @@ async fn place_file(
         let items = match target.items.take() {
             Some(items) => items,
             None if target.several => listed(engine, &target.place, folder).await?,
-            None => match target.place.join(name).lookup(&engine.client).await? {
+            None => match target.ahead.lookup(&engine.client, &target.place.join(name)).await? {
                 Some(Found::Item(item)) => Listed::from([(target.place.key(name), item)]),
                 Some(Found::Root) | None => Listed::new(),
             },
@@ -286,7 +293,7 @@ async fn place_file(
     if target.found.is_none() && target.place.is_folder {
         let folder = match target.created.take() {
             Some(folder) => folder,
-            None => create_folders(&engine.client, &target.place).await?,
+            None => target.folder(engine, &target.place.clone()).await?,
         };
         target.created = Some(folder.clone());
         return Ok(PlannedUpload { source, folder, name: name.to_owned(), existing: None });
@@ -301,12 +308,13 @@ async fn place_file(
     }
     match target.place.split_last() {
         Some((above, last)) if !target.several && !target.place.is_folder => {
-            let folder = create_folders(&engine.client, &above).await?;
+            let name = last.to_owned();
+            let folder = target.folder(engine, &above).await?;
             let existing = match &target.found {
                 Some(Found::Item(Item::File(file))) => Some(file.clone()),
                 Some(_) | None => None,
             };
-            Ok(PlannedUpload { source, folder, name: last.to_owned(), existing })
+            Ok(PlannedUpload { source, folder, name, existing })
         }
         _ => Err(target.is_missing()),
     }
@@ -406,10 +414,10 @@ async fn fetch_ignore_files(
 async fn plan_folder(
     engine: &Engine,
     place: &Place,
+    root: String,
     disk_root: &Path,
     plan: &mut Plan,
 ) -> Result<(), Failure> {
-    let root = create_folders(&engine.client, place).await?;
     let (host, policy) = (&engine.host, place.policy());
     let refused =
         node_base::Name::new(FOLDER_ICON, policy).is_err().then(|| FOLDER_ICON.to_owned());
@@ -478,8 +486,11 @@ async fn send_all(
     work: Vec<PlannedUpload>,
     problems: &mut Vec<Failure>,
 ) {
-    let is_small =
-        |work: &PlannedUpload| upload::fits_batch(work.source.stamp.size, work.existing.is_none());
+    let is_small = |work: &PlannedUpload| {
+        // Without a checksum, only its chunks show that a file is unchanged.
+        upload::fits_batch(work.source.stamp.size, work.existing.is_none())
+            && matching_remote(work).is_none_or(|existing| existing.checksum_sha256.is_some())
+    };
     let (small, single): (Vec<PlannedUpload>, Vec<PlannedUpload>) =
         work.into_iter().partition(is_small);
     let share_id = &target.share.id;
@@ -578,7 +589,7 @@ fn is_uploaded(host: &Host, work: &PlannedUpload) -> bool {
     let Some(checksum) = matching_remote(work).and_then(|existing| existing.checksum_sha256) else {
         return false;
     };
-    let bytes = host.read_small(&work.source.disk, SMALL_MAX as usize).ok().flatten();
+    let bytes = host.read_small(&work.source.disk, work.source.stamp.size as usize).ok().flatten();
     bytes.is_some_and(|bytes| node_base::sha256(&bytes) == checksum.0)
 }
 

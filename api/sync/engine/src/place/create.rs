@@ -3,7 +3,7 @@
 use api_client::{CallError, Client};
 use api_types::v1::folders::{CreateFolder, Folder, ROOT};
 
-use super::Place;
+use super::{Ahead, Place};
 use crate::failure::{Exit, Failure};
 
 /// Creates the folder at `place`, which is `name` in `parent`. Returns its id, and the folder if
@@ -28,10 +28,19 @@ pub async fn create_folder(
 
 /// Returns the id of the folder at `place`, creating it and its parents where they are missing.
 pub async fn create_folders(client: &Client, place: &Place) -> Result<String, Failure> {
+    create_folders_with(client, place, Ahead::default()).await
+}
+
+/// Like [`create_folders`], with lookups that were made before.
+pub async fn create_folders_with(
+    client: &Client,
+    place: &Place,
+    mut ahead: Ahead,
+) -> Result<String, Failure> {
     // Upwards first, because a user may have access to a folder and not to its parents.
     let mut at = place.clone();
     let mut id = loop {
-        match at.lookup(client).await? {
+        match ahead.lookup(client, &at).await? {
             Some(found) => break at.folder_id(&found)?,
             None => drop(at.names.pop()),
         }

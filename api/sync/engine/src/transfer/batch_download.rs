@@ -76,7 +76,9 @@ pub(super) async fn request(
     engine: &Engine,
     files: Vec<DownloadSpec>,
 ) -> Result<Received, TransferError> {
-    if files.len() < 2 || engine.lacks_batch_download() || engine.is_disk_full() {
+    // One larger file still gains, because its single download begins with its manifest.
+    let gains = files.len() > 1 || files.iter().any(|wanted| wanted.size > SMALL_MAX);
+    if !gains || engine.lacks_batch_download() || engine.is_disk_full() {
         return Ok(Received { files, contents: Vec::new() });
     }
     let mut contents: Vec<Option<Content>> =

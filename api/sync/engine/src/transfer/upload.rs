@@ -30,7 +30,7 @@ use crate::host::Host;
 use crate::local::disk::{self, Reader};
 use crate::remote::feed::remote_file;
 use crate::state::{Chunk, Resume};
-use crate::transfer::chunking::{Group, Hashes, SMALL_MAX};
+use crate::transfer::chunking::{Group, Hashes};
 use crate::transfer::delta::{self, BaseVersion, Hint, Search};
 use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::intent;
@@ -51,10 +51,13 @@ const REREAD_CHUNKS_MAX: usize = 16;
 /// A new file up to this size travels in a batch. A session could skip chunks that the server has,
 /// but it takes three round trips and three commits.
 const NEW_IN_BATCH_MAX: u64 = 256 << 10;
+/// The same for a changed file, of which a session would send only the differences. At 10 Mbit/s,
+/// this many bytes take less time than the four further round trips of a session at 30 ms.
+const CHANGED_IN_BATCH_MAX: u64 = 128 << 10;
 
 /// Whether a file is sent in a batch with others, instead of in a session of its own.
 pub fn fits_batch(size: u64, is_new: bool) -> bool {
-    size <= if is_new { NEW_IN_BATCH_MAX } else { SMALL_MAX }
+    size <= if is_new { NEW_IN_BATCH_MAX } else { CHANGED_IN_BATCH_MAX }
 }
 
 /// A local file as it was scanned.

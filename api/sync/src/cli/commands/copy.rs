@@ -7,7 +7,7 @@ use api_sync_engine::copy;
 use crate::cli::commands::Cli;
 use crate::failure::Failure;
 use crate::local::scan::SkippedItem;
-use crate::place::{self, Place};
+use crate::place::{self, Nearby, Place};
 use crate::transfer::engine::Engine;
 
 pub(crate) async fn put(
@@ -26,7 +26,12 @@ pub(crate) async fn put(
             .hint(format!("write the last argument as SHARE:/PATH, such as {example}")));
     }
     let client = cli.client()?;
-    let target = Place::read(&client, text).await?;
+    let mut nearby = vec![Nearby::Itself];
+    if let [file] = files {
+        nearby.extend(file.file_name().and_then(|name| name.to_str()).map(Nearby::Child));
+        nearby.extend((!text.ends_with('/')).then_some(Nearby::Parent));
+    }
+    let target = Place::read_ahead(&client, text, &nearby).await?;
     let engine = cli.engine(client);
     let on_skipped =
         |items: &[SkippedItem]| cli.output.first_messages(items.iter().map(SkippedItem::to_string));
@@ -42,9 +47,10 @@ pub(crate) async fn get(
     version: Option<u32>,
 ) -> Result<(), Failure> {
     let client = cli.client()?;
-    let place = Place::read(&client, text).await?;
+    let (place, mut ahead) = Place::read_ahead(&client, text, &[Nearby::Itself]).await?;
+    let found = ahead.find(&client, &place).await?;
     let engine = cli.engine(client);
-    let problems = copy::get(&engine, &place, target, recursive, version).await?;
+    let problems = copy::get(&engine, (&place, found), target, recursive, version).await?;
     finish(cli, &engine, problems)
 }
 

@@ -17,7 +17,7 @@ use crate::folder::target::Target;
 use crate::folder::{KeptChoice, SyncedFolder, check, claim};
 use crate::local::filter::{Selection, folder_path};
 use crate::native::host;
-use crate::place::{Found, Place};
+use crate::place::{Found, Nearby, Place};
 use crate::reconcile::pair::FilterChange;
 use crate::reconcile::sync;
 use crate::state::{CACHE_BYTES, Edit, State};
@@ -203,18 +203,13 @@ async fn target(
 }
 
 async fn look_up(client: &Client, typed: &str) -> Result<Target, Failure> {
-    let (place, found) = join(Place::read(client, typed), Place::find_early(client, typed)).await;
-    let place = place?;
+    let (place, mut ahead) = Place::read_ahead(client, typed, &[Nearby::Itself]).await?;
     if place.start_item().is_some() {
         let item = place.find_item(client).await?;
         let target = Box::pin(Target::fetch(client, &place.share.id, item.id())).await?;
         return Ok(Target { is_shared: target.is_shared || place.is_shared(), ..target });
     }
-    let found = match found {
-        Some(found) => found,
-        None => place.find(client).await?,
-    };
-    let folder_id = match found {
+    let folder_id = match ahead.find(client, &place).await? {
         Found::Root => String::new(),
         found => match found.folder_id() {
             Some(id) => id.to_owned(),
