@@ -42,12 +42,32 @@ pub enum BatchRead {
 /// Results in the order of the request, in groups. An error ends the batch.
 pub type BatchReads = BoxStream<'static, Result<Vec<(FileId, BatchRead)>, OpError>>;
 
+/// What a batch shares with the rest of its request.
+#[derive(Default)]
+pub(super) struct BatchTerms {
+    pub(super) wait: ScanWait,
+    /// Whether the request has paid the `api_units` of all its files, and not only of one.
+    pub(super) is_prepaid: bool,
+}
+
 impl Files<'_> {
     /// Reads the current versions of files, as of one snapshot. Each requires READ, and is charged
     /// to budgets and audited like a single download. Content is read as the stream is polled.
     pub async fn read_batch(&self, files: Vec<FileId>) -> Result<BatchReads, OpError> {
-        let auth_epoch = self.ops.auth_epoch();
-        let located = self.ops.query(self.call, move |tables, viewer| {
+        self.run(Operation::Open, self.ops.read_files(self.call, files, BatchTerms::default()))
+            .await
+    }
+}
+
+impl Ops {
+    pub(super) async fn read_files(
+        &self,
+        call: &Call,
+        files: Vec<FileId>,
+        terms: BatchTerms,
+    ) -> Result<BatchReads, OpError> {
+        let auth_epoch = self.auth_epoch();
+        let located = self.query(call, move |tables, viewer| {
             let mut pending = VecDeque::with_capacity(files.len());
             let mut versions = CurrentVersions::new(tables, viewer);
             for file in files {
@@ -62,14 +82,13 @@ impl Files<'_> {
             }
             Ok(pending)
         });
-        let pending = self.run(Operation::Open, located).await?;
+        let pending = located.await?;
         let found = pending.iter().filter_map(|(_, located)| located.as_ref().ok());
         let candidates = Vec::from_iter(found.map(|located| &*located.candidate));
-        Box::pin(self.ops.gate(self.call).request_scans(candidates)).await;
-        let call = Call { consistency: Consistency::Stale, ..Call::new(self.call.actor.clone()) };
-        let (ops, call) = (self.ops.clone(), Box::new(call));
-        let wait = ScanWait::default();
-        let reader = BatchReader { ops, call, auth_epoch, pending, is_first: true, wait };
+        Box::pin(self.gate(call).request_scans(candidates)).await;
+        let call = Call { consistency: Consistency::Stale, ..Call::new(call.actor.clone()) };
+        let (ops, call) = (self.clone(), Box::new(call));
+        let reader = BatchReader { ops, call, auth_epoch, pending, is_first: true, terms };
         Ok(stream::try_unfold(reader, |reader| Box::pin(reader.next_group())).boxed())
     }
 }
@@ -119,7 +138,7 @@ struct BatchReader {
     pending: Pending<LocatedVersion>,
     /// The request itself has paid the `api_units` of one file.
     is_first: bool,
-    wait: ScanWait,
+    terms: BatchTerms,
 }
 
 impl BatchReader {
@@ -181,10 +200,11 @@ impl BatchReader {
         &mut self,
         LocatedVersion { candidate, chunks }: &LocatedVersion,
     ) -> Result<(AdmittedChunks, EgressCharge), OpError> {
-        let is_paid = std::mem::take(&mut self.is_first);
+        let is_paid = std::mem::take(&mut self.is_first) || self.terms.is_prepaid;
         let (ops, call) = (&self.ops, &*self.call);
         let keys = chunks.iter().map(|(_, key)| *key).collect();
-        let admitted = ops.gate(call).sharing(&self.wait).admit_chunks(candidate, keys).await?;
+        let admitted =
+            ops.gate(call).sharing(&self.terms.wait).admit_chunks(candidate, keys).await?;
         if call.actor.as_user().is_some() && !is_paid {
             let (tenant, user) = (call.tenant(), Some(call.user()));
             ops.limits()

@@ -20,7 +20,7 @@ use raft_meta::table::attribute::AttributePatch;
 use raft_meta::table::item::{Body, ItemId};
 use raft_meta::{IdempotencyKey, Reader, Refusal, Scope, media_type};
 
-use super::{Files, Operation};
+use super::{Files, Operation, WritePermit};
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 use crate::write::{FileWriter, WrittenContent};
@@ -153,22 +153,45 @@ impl Files<'_> {
             if !details.attributes.is_empty() {
                 self.check_attributes(&destination, &details.attributes).await?;
             }
-            let (ops, call) = (self.ops.clone(), self.call.clone());
-            let writer = FileWriter::new(&ops, call.tenant(), ops.lease.ticket_for(call.user()));
-            Ok(FileWrite {
-                ops,
-                call,
-                destination,
-                details,
-                size_max,
-                size: 0,
-                writer,
-                expected: None,
-                keeps_executable: false,
-                catching_up,
-            })
+            Ok(FileWrite { catching_up, ..self.start_write(destination, details, size_max) })
         };
         self.run(Operation::Write, start).await
+    }
+
+    /// Like [`Self::write`], after the lookup of the destination has made its checks.
+    pub async fn write_permitted(
+        &self,
+        permit: WritePermit,
+        destination: FileDestination,
+        details: FileDetails,
+    ) -> Result<FileWrite, OpError> {
+        let start = async {
+            media_type::check(details.mime_type.as_deref())?;
+            Ok(self.start_write(destination, details, permit.size_max))
+        };
+        self.run(Operation::Write, start).await
+    }
+
+    fn start_write(
+        &self,
+        destination: FileDestination,
+        details: FileDetails,
+        size_max: u64,
+    ) -> FileWrite {
+        let (ops, call) = (self.ops.clone(), self.call.clone());
+        let writer = FileWriter::new(&ops, call.tenant(), ops.lease.ticket_for(call.user()));
+        FileWrite {
+            ops,
+            call,
+            destination,
+            details,
+            size_max,
+            size: 0,
+            writer,
+            expected: None,
+            keeps_executable: false,
+            catching_up: None,
+        }
     }
 
     async fn begin_check(
@@ -435,7 +458,7 @@ impl Ops {
     }
 }
 
-fn require_write(
+pub(super) fn require_write(
     tables: &dyn Reader,
     viewer: &Viewer,
     destination: &FileDestination,
