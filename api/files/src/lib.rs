@@ -10,6 +10,7 @@
     allow(unused_imports, dead_code, reason = "only the descriptions of routes name some types")
 )]
 
+pub mod audit_export;
 pub mod external;
 pub mod present;
 pub mod state;

@@ -1,5 +1,6 @@
 //! Streams access reports as CSV, one page at a time.
 
+use api_files::audit_export::as_text;
 use api_ops::OpError;
 use api_ops::access_reports::RowPages;
 use api_ops::meta::query::access_report::{ItemRow, UserRow};
@@ -11,7 +12,6 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use http::header;
 use serde::Serialize;
 
-use crate::audit_export::as_text;
 use crate::present;
 
 const ACCESS_COLUMNS: &str =

@@ -2,6 +2,7 @@
 //!
 //! The hashes are computed from the bytes that are sent, not copied from the metadata.
 
+use api_files::audit_export::as_text;
 use api_ops::OpError;
 use api_ops::compliance::{ExportPart, ExportParts};
 use api_ops::files::{Archive, ArchiveEntry, ArchivePart};
@@ -10,8 +11,6 @@ use api_ops::meta::query::compliance::export::{HeldAttributes, HeldFile, HeldVer
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use node_base::{Sha256Hasher, Timestamp};
 use serde_json::{Value, json};
-
-use crate::audit_export::as_text;
 
 /// The byte order mark makes spreadsheets read the file as UTF-8.
 const MANIFEST_HEADER: &str = "\u{feff}archive_path,sha256,size,file_id,version,version_id,share,\

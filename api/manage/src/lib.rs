@@ -16,7 +16,6 @@
 
 mod access_export;
 mod admin;
-mod audit_export;
 mod ediscovery;
 pub mod link_page;
 pub mod metrics;
@@ -28,4 +27,3 @@ pub mod v1;
 pub mod web_manifest;
 
 pub use admin::accounts::file as import_file;
-pub use audit_export::as_text;

@@ -1,6 +1,6 @@
 //! Exported cells that a spreadsheet could read as formulas.
 
-use api_manage::as_text;
+use api_files::audit_export::as_text;
 use proptest::prelude::{ProptestConfig, prop_assert, prop_assert_eq, proptest};
 use proptest::test_runner::RngSeed;
 

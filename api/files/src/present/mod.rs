@@ -1,5 +1,6 @@
 //! Converts rows to the JSON types. The caller has already decided what the user may see.
 
+pub mod audit;
 pub mod change;
 pub mod job;
 pub mod link;

@@ -2,7 +2,6 @@
 
 pub(crate) mod access;
 pub(crate) mod antivirus;
-pub mod audit;
 pub(crate) mod backup;
 pub(crate) mod backup_restore;
 pub(crate) mod budget;
@@ -16,7 +15,9 @@ pub mod quota;
 pub mod share;
 pub mod sharing;
 
-pub use api_files::present::{change, job, link, permission, rendition, search, seen, sender};
+pub use api_files::present::{
+    audit, change, job, link, permission, rendition, search, seen, sender,
+};
 pub use api_http::present::{attribute, conflict, item};
 
 /// Maps an empty string to `None`.

@@ -1,5 +1,6 @@
 //! Handlers for access reports, and for previews of changes to access.
 
+use api_files::audit_export;
 use api_files::v1::place::{self, expand_root};
 use api_http::error::ApiError;
 use api_http::extract::{Query, bounds, id, invalid_query, path_id};
@@ -29,7 +30,7 @@ use node_base::{UserId, limits};
 
 use super::permissions::{OwnerLimitQuery, entry_filter, new_entry, target_in_path, target_of};
 use crate::state::ApiState;
-use crate::{access_export, audit_export, present};
+use crate::{access_export, present};
 
 /// Entries on one page of a report.
 const REPORT_PAGE_MAX: u32 = 1_000;

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use api_files::audit_export;
 use api_http::error::ApiError;
 use api_http::extract::{Query, bounds, id, invalid_query, not_null};
 use api_http::limits::Cost;
@@ -23,8 +24,8 @@ use axum::response::{IntoResponse, Response};
 use http::{HeaderMap, HeaderValue, header};
 use node_base::{Sha256, limits};
 
+use crate::present;
 use crate::state::ApiState;
-use crate::{audit_export, present};
 
 const UNKNOWN_ACTION: &str =
     "299 - \"No such action exists: use a name such as file.created, or a subject such as file\"";

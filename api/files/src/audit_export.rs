@@ -18,7 +18,7 @@ const CSV_HEADER: &str = "\u{feff}number,timestamp,event_id,tenant_id,category,s
     actor_type,actor_id,user_id,service_account,resource_id,ip,user_agent,payload,chain\r\n";
 
 /// Returns the format of an export if `Accept` names one before JSON.
-pub(crate) fn accepted(headers: &HeaderMap) -> Option<AuditExportFormat> {
+pub fn accepted(headers: &HeaderMap) -> Option<AuditExportFormat> {
     let accept = headers.get(header::ACCEPT)?.to_str().ok()?.to_ascii_lowercase();
     let mut types = accept.split(',').filter_map(|range| range.split(';').next());
     types.find_map(|name| match name.trim() {
@@ -30,7 +30,7 @@ pub(crate) fn accepted(headers: &HeaderMap) -> Option<AuditExportFormat> {
 }
 
 /// An error in a later page aborts the response, so a short export cannot pass for a complete one.
-pub(crate) fn respond(tenant: TenantId, format: AuditExportFormat, pages: EventPages) -> Response {
+pub fn respond(tenant: TenantId, format: AuditExportFormat, pages: EventPages) -> Response {
     let (media_type, extension, first) = match format {
         AuditExportFormat::Ndjson => ("application/x-ndjson", "ndjson", ""),
         AuditExportFormat::Csv => ("text/csv; charset=utf-8", "csv", CSV_HEADER),
@@ -91,6 +91,11 @@ fn payload_cell(json: &str) -> String {
 /// Puts an apostrophe before whatever a spreadsheet would read as a formula. That includes text
 /// after a semicolon, tab or line break, where spreadsheets of some locales start a new cell.
 pub fn as_text(cell: &str) -> String {
+    let is_plain = cell.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '{')
+        && !cell.bytes().any(|byte| matches!(byte, b';' | b'\t' | b'\r' | b'\n'));
+    if is_plain {
+        return cell.to_owned();
+    }
     let (mut text, mut is_start) = (String::with_capacity(cell.len()), true);
     for c in cell.chars() {
         if is_start && matches!(c, '=' | '+' | '-' | '@' | '＝' | '＋' | '－' | '＠' | '\t' | '\r')
