@@ -102,7 +102,13 @@ async fn a_folder_downloads_as_an_archive_of_what_the_caller_can_read() {
     let owner = Owner::start(|_| {}).await;
     let large = "0123456789abcdef".repeat(200_000);
     let many: Vec<String> = (0..520).map(|number| format!("many/{number}")).collect();
-    owner.put(&many.iter().map(|path| (path.as_str(), "")).collect::<Vec<_>>()).await;
+    // Neighbours are read together, and these interrupt their runs.
+    let content_of = |path: &str| match path {
+        "many/100" => &large[..(1 << 20) + 1],
+        "many/200" => "",
+        _ => many.iter().find(|it| *it == path).expect("one of them").as_str(),
+    };
+    owner.put(&many.iter().map(|path| (path.as_str(), content_of(path))).collect::<Vec<_>>()).await;
     let files = [
         ("top/Übersicht 文件.txt", "unicode"),
         ("top/..\\..\\up", "backslashes"),
@@ -146,7 +152,9 @@ async fn a_folder_downloads_as_an_archive_of_what_the_caller_can_read() {
     assert!(found == expected, "{:?}", found.keys());
 
     let root = format!("/folders/root/content?share_id={share}");
-    assert_eq!(unzip(owner.api.get(&root).await).await.len(), 521 + 11);
+    let all = unzip(owner.api.get(&root).await).await;
+    assert_eq!(all.len(), 521 + 11);
+    assert_eq!(many.iter().find(|path| all[*path] != content_of(path)), None);
     let file = owner.scratch.path().join("root.zip");
     std::fs::write(&file, owner.api.get(&root).await.bytes().await.expect("a body")).expect("room");
     let tested = Command::new("unzip").arg("-tq").arg(&file).output().expect("unzip is installed");

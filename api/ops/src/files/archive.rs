@@ -20,11 +20,12 @@ use raft_meta::query::children::{self, ChildrenPage, Listing, Sort};
 use raft_meta::query::path::{self, Resolved};
 use raft_meta::query::{Denied, item};
 use raft_meta::table::budget::BudgetKind;
-use raft_meta::table::item::ItemId;
+use raft_meta::table::item::{Body, ItemId, Version};
 use raft_meta::table::link::LinkRefusal;
 use raft_meta::{Reader, Refusal};
 
-use super::{Files, FolderRef, Operation};
+use super::read_batch::BatchTerms;
+use super::{BATCH_READ_FILE_MAX, BatchRead, Files, FolderRef, Operation};
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 use crate::gate::{ScanWait, VersionSelector};
@@ -33,10 +34,10 @@ use selection::Selection;
 
 /// Children that one query lists.
 const PAGE_ITEMS: u32 = 500;
-/// Files that are opened ahead of the reader. It hides the latency of small files on other nodes.
-const FILES_AHEAD: usize = 8;
-/// Files up to this size are also read ahead.
-const READ_AHEAD_BYTES_MAX: u64 = 1 << 20;
+/// Runs that are opened ahead of the reader. It hides the latency of small files on other nodes.
+const RUNS_AHEAD: usize = 8;
+/// Neighbours are read together, up to this many items and [`BATCH_READ_FILE_MAX`] bytes.
+const RUN_ITEMS_MAX: usize = 32;
 
 /// A file or folder in an archive.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -153,25 +154,39 @@ struct PendingPage {
     cursor: Option<String>,
 }
 
+/// Consecutive entries that are opened together. Only a run of one can have a large file.
+type Run = Vec<(ItemId, ArchiveEntry)>;
+
 /// Returns the entries for a folder's children, and queues the folders among them.
-fn entries(
-    prefix: &str,
-    children: &[ItemView],
-    pending: &mut Vec<PendingPage>,
-) -> Vec<(ItemId, ArchiveEntry)> {
-    let rows = children.iter().filter_map(|view| Some((view.id, view.item.as_ref()?)));
-    let entries = rows.map(|(id, row)| {
+fn runs(prefix: &str, children: &[ItemView], pending: &mut Vec<PendingPage>) -> Vec<Run> {
+    let (mut runs, mut bytes) = (Vec::<Run>::new(), 0);
+    for (id, row) in children.iter().filter_map(|view| Some((view.id, view.item.as_ref()?))) {
         let path = format!("{prefix}{}", row.name.as_str());
-        (id, ArchiveEntry { path, modified_at: row.modified_at })
-    });
-    let entries: Vec<_> = entries.collect();
-    for (id, entry) in entries.iter().rev() {
+        let entry = (id, ArchiveEntry { path, modified_at: row.modified_at });
+        let size = if let Body::File(file) = &row.body { file.size } else { 0 };
+        bytes = size.saturating_add(bytes);
+        match runs.last_mut() {
+            Some(run) if run.len() < RUN_ITEMS_MAX && bytes <= BATCH_READ_FILE_MAX => {
+                run.push(entry);
+            }
+            _ => {
+                runs.push(vec![entry]);
+                bytes = size;
+            }
+        }
+    }
+    for (id, entry) in runs.iter().flatten().rev() {
         if let ItemId::Folder(id) = id {
             let (folder, prefix) = (FolderRef::Folder(*id), format!("{}/", entry.path));
             pending.push(PendingPage { folder, prefix, cursor: None });
         }
     }
-    entries
+    runs
+}
+
+fn file_header(mut entry: ArchiveEntry, version: &Version) -> ArchivePart {
+    entry.modified_at = version.client_modified_at.unwrap_or(version.created_at);
+    ArchivePart::File { entry, size: version.size, executable: version.executable }
 }
 
 /// Turns the errors for an item that was deleted, became unreadable or is blocked into `None`.
@@ -219,7 +234,7 @@ impl Source {
 
     fn parts(self, top: Top, selected: &[ItemView]) -> Parts {
         let mut pending = Vec::new();
-        let selected = entries("", selected, &mut pending);
+        let selected = runs("", selected, &mut pending);
         if let (&Top::Folder(folder), true) = (&top, selected.is_empty()) {
             pending.push(PendingPage { folder, prefix: String::new(), cursor: None });
         }
@@ -232,8 +247,8 @@ impl Source {
             .chain(pages)
             .map_ok(|page| stream::iter(page).map(Ok::<_, OpError>))
             .try_flatten()
-            .map_ok(move |(id, entry)| source.clone().open(id, entry))
-            .try_buffered(FILES_AHEAD)
+            .map_ok(move |run| Box::pin(source.clone().open(run)))
+            .try_buffered(RUNS_AHEAD)
             .try_flatten();
         // Losing access to the folder makes every remaining item look deleted, which must not
         // result in a short archive that passes for a complete one.
@@ -247,10 +262,7 @@ impl Source {
         parts.chain(stream::once(end).flatten()).boxed()
     }
 
-    async fn next_page(
-        &self,
-        pending: &mut Vec<PendingPage>,
-    ) -> Result<Option<Vec<(ItemId, ArchiveEntry)>>, OpError> {
+    async fn next_page(&self, pending: &mut Vec<PendingPage>) -> Result<Option<Vec<Run>>, OpError> {
         let Some(PendingPage { folder, prefix, cursor }) = pending.pop() else { return Ok(None) };
         let Some(page) = unless_gone(self.list(folder, cursor).await)? else {
             return Ok(Some(Vec::new()));
@@ -258,7 +270,7 @@ impl Source {
         if page.next_cursor.is_some() {
             pending.push(PendingPage { folder, prefix: prefix.clone(), cursor: page.next_cursor });
         }
-        Ok(Some(entries(&prefix, &page.items, pending)))
+        Ok(Some(runs(&prefix, &page.items, pending)))
     }
 
     async fn list(
@@ -285,30 +297,65 @@ impl Source {
         page.await
     }
 
-    async fn open(self, id: ItemId, entry: ArchiveEntry) -> Result<Parts, OpError> {
-        self.left_out().reserve(&entry.path);
-        match id {
-            ItemId::Folder(_) => Ok(stream::iter([Ok(ArchivePart::Folder(entry))]).boxed()),
-            ItemId::File(file) => Box::pin(self.open_file(file, entry)).await,
+    /// Reads the small files of a run, and opens the others. An error follows the files before it.
+    async fn open(self, run: Run) -> Result<Parts, OpError> {
+        let mut files = Vec::new();
+        for (id, _) in &run {
+            if let ItemId::File(file) = id {
+                files.push(*file);
+            }
         }
+        let mut reads = self.read_small(files).await?.into_iter();
+        let mut parts = Vec::<Parts>::with_capacity(run.len());
+        for (id, entry) in run {
+            self.left_out().reserve(&entry.path);
+            let read = if matches!(id, ItemId::File(_)) { reads.next() } else { None };
+            let opened = match read {
+                None => Ok(stream::iter([Ok(ArchivePart::Folder(entry))]).boxed()),
+                Some((_, BatchRead::Content(numbered, chunks))) => {
+                    let header = file_header(entry, &numbered.version);
+                    let content = chunks.into_iter().map(|it| ArchivePart::Content(it.1.plain));
+                    Ok(stream::iter([header].into_iter().chain(content).map(Ok)).boxed())
+                }
+                // Missing content must abort the archive, and not pass for a deleted file.
+                Some((
+                    file,
+                    BatchRead::TooLarge
+                    | BatchRead::Failed(OpError::Refused(Refusal::NotFound(ResourceKind::Version))),
+                )) => Box::pin(self.open_alone(file, entry)).await,
+                Some((_, BatchRead::Failed(error))) => self.leave_out(entry, error),
+            };
+            parts.push(opened.unwrap_or_else(|error| stream::iter([Err(error)]).boxed()));
+        }
+        Ok(stream::iter(parts).flatten().boxed())
     }
 
-    async fn open_file(self, file: FileId, mut entry: ArchiveEntry) -> Result<Parts, OpError> {
+    async fn read_small(&self, files: Vec<FileId>) -> Result<Vec<(FileId, BatchRead)>, OpError> {
+        if files.is_empty() {
+            return Ok(Vec::new());
+        }
+        // An archive costs the units of one request, however many files it has.
+        let terms = BatchTerms { wait: self.scans.wait.clone(), is_prepaid: true };
+        Box::pin(self.ops.read_files(&self.call, files, terms)).await?.try_concat().await
+    }
+
+    async fn open_alone(&self, file: FileId, entry: ArchiveEntry) -> Result<Parts, OpError> {
         let gate = self.ops.gate(&self.call).sharing(&self.scans.wait);
-        let open = gate.open(file, VersionSelector::Current).await;
-        if let Err(OpError::Withheld(withheld)) = open {
-            self.left_out().add(entry.path, withheld);
-            return Ok(stream::empty().boxed());
-        }
-        let Some(open) = unless_gone(open)? else { return Ok(stream::empty().boxed()) };
-        let (version, size) = (&open.numbered.version, open.size());
-        entry.modified_at = version.client_modified_at.unwrap_or(version.created_at);
-        let header = ArchivePart::File { entry, size, executable: version.executable };
-        let mut content = open.read(0..size).map_ok(ArchivePart::Content).boxed();
-        if size <= READ_AHEAD_BYTES_MAX {
-            let read: Vec<ArchivePart> = content.try_collect().await?;
-            content = stream::iter(read).map(Ok).boxed();
-        }
+        let open = match gate.open(file, VersionSelector::Current).await {
+            Ok(open) => open,
+            Err(error) => return self.leave_out(entry, error),
+        };
+        let header = file_header(entry, &open.numbered.version);
+        let content = open.read(0..open.size()).map_ok(ArchivePart::Content);
         Ok(stream::iter([Ok(header)]).chain(content).boxed())
+    }
+
+    /// Returns no parts for a file that is withheld or gone, and any other error.
+    fn leave_out(&self, entry: ArchiveEntry, error: OpError) -> Result<Parts, OpError> {
+        match error {
+            OpError::Withheld(withheld) => self.left_out().add(entry.path, withheld),
+            error => _ = unless_gone::<()>(Err(error))?,
+        }
+        Ok(stream::empty().boxed())
     }
 }

@@ -1,6 +1,6 @@
 //! Applies the virus scanner's verdict, and waits briefly for one that is missing or has aged.
 
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use node_base::Duration;
 use node_world::Instant;
@@ -20,8 +20,9 @@ const WAIT_MAX: Duration = Duration::from_secs(10);
 const REQUESTED_MAX: usize = 256;
 
 /// The end of a request's wait for verdicts. It is set by the first file that has to wait.
-#[derive(Default)]
-pub(crate) struct ScanWait(OnceLock<Instant>);
+/// Clones share it.
+#[derive(Clone, Default)]
+pub(crate) struct ScanWait(Arc<OnceLock<Instant>>);
 
 impl Gate<'_> {
     /// Returns whether the reader waits for a scan: the content would be refused without one, or
