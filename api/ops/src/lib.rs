@@ -78,7 +78,7 @@ pub use cluster::{ClusterOps, ClusterStatus, ClusterSummary, NodeStatus};
 pub use derived::{Derived, NewPart, ResultState};
 pub use error::{OpError, Shortfall, Withheld};
 pub use follow::{FeedOps, From as FollowFrom, HistoryReader, SnapshotReader, WaitStats};
-pub use gate::{FileVersion, OpenContent, VersionSelector};
+pub use gate::{FileVersion, FoundVersion, OpenContent, VersionSelector};
 pub use idempotency::StoredResponse;
 pub use lease::Lease;
 pub use lookup::LookupOps;

@@ -3,7 +3,7 @@
 use api_http::download;
 use api_http::extract::broken_body;
 use api_ops::VersionSelector;
-use api_ops::files::FileDetails;
+use api_ops::files::{FileDetails, Purpose};
 use api_ops::meta::command::FileDestination;
 use api_ops::meta::command::dav::PropertyPatch;
 use api_ops::meta::command::output::CommitResult;
@@ -29,7 +29,11 @@ use super::proppatch::parse_time;
 use super::request::{DavRequest, Resource, header};
 
 pub(super) async fn get(request: &DavRequest) -> Result<Response, DavError> {
-    let resource = request.resolve(LockSelection::Covering).await?;
+    let is_head = request.parts.method == Method::HEAD;
+    let purpose =
+        if is_head { Purpose::Inspect(LockSelection::Covering) } else { Purpose::Download };
+    let mut resource = request.resolve_for(purpose).await?;
+    let found = resource.found.version.take();
     let entry = resource.existing()?;
     let (Some(Target::Item(ItemId::File(id))), Some(file)) = (entry.target, &entry.file) else {
         let text = "This is a WebDAV folder. Open its address in a WebDAV client.\n";
@@ -39,11 +43,14 @@ pub(super) async fn get(request: &DavRequest) -> Result<Response, DavError> {
     };
     let (files, parts) = (request.local_files(), &request.parts);
     // HEAD is how a client asks whether a file exists, so it works for withheld content too.
-    let (mut response, version) = if parts.method == Method::HEAD {
+    let (mut response, version) = if is_head {
         let described = files.describe_version(id, VersionSelector::Current).await?;
         (download::describe(&described, &parts.headers)?, described.numbered.version.id)
     } else {
-        let open = files.open(id, VersionSelector::Current).await?;
+        let open = match found {
+            Some(found) => files.open_found(found).await?,
+            None => files.open(id, VersionSelector::Current).await?,
+        };
         let (state, disposition) = (&request.state, Disposition::Attachment);
         let response = download::serve(state, &open, &parts.method, &parts.headers, disposition);
         (response.await?, open.numbered.version.id)
@@ -62,7 +69,8 @@ pub(super) async fn get(request: &DavRequest) -> Result<Response, DavError> {
 }
 
 pub(super) async fn put(request: &DavRequest, body: &mut Body) -> Result<Response, DavError> {
-    let resource = request.resolve(LockSelection::Covering).await?;
+    let bytes = expected_length(request).unwrap_or(0);
+    let resource = request.resolve_for(Purpose::Upload { bytes }).await?;
     let record = failed_update::record_name(request, &resource);
     let stored = Box::pin(store(request, resource, body));
     match record {
@@ -83,10 +91,16 @@ async fn store(
     let resource = with_parents(request, resource, &conditions).await?;
     let upload = Upload::plan(request, &request.parts.headers, &resource, &conditions)?;
     let expected = expected_length(request);
-    upload.check_space(request, expected).await?;
+    let permit = resource.found.permit.filter(|permit| permit.covers(&upload.destination));
+    if permit.is_none() {
+        upload.check_space(request, expected).await?;
+    }
     let mut verifier = Verifier::new(request.header("oc-checksum"))?;
     let (destination, details) = (upload.destination.clone(), upload.details.clone());
-    let mut write = request.local_files().write(destination, details).await?;
+    let mut write = match permit {
+        Some(permit) => request.local_files().write_permitted(permit, destination, details).await?,
+        None => request.local_files().write(destination, details).await?,
+    };
     if let Some(sha256) = verifier.sha256 {
         write.expect_sha256(sha256);
     }
@@ -181,11 +195,7 @@ impl Upload {
         bytes: Option<u64>,
     ) -> Result<(), DavError> {
         let Some(bytes) = bytes.filter(|bytes| *bytes > 0) else { return Ok(()) };
-        let target = match &self.destination {
-            FileDestination::New { place, .. } => Target::Share(place.share),
-            FileDestination::Replace { file, .. } => Target::Item(ItemId::File(*file)),
-        };
-        Ok(request.local_files().check_space(target, bytes).await?)
+        Ok(request.local_files().check_space(self.destination.clone(), bytes).await?)
     }
 
     /// Responds for a committed file. It is safe by now, so what fails here is not reported.

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use api_ops::files::SizeEffort;
-use api_ops::meta::query::dav::{self, Badges, Entry};
+use api_ops::files::{DetailQuery, EntryDetails, SizeEffort};
+use api_ops::meta::query::dav::{self, Badges, Entry, Space};
 use api_ops::meta::query::lock::LockView;
 use api_ops::meta::table::acl::Target;
 use api_ops::{Call, Consistency, OpError, Ops};
+use node_base::ShareId;
 
 use super::app::App;
 use super::request::DavRequest;
@@ -56,18 +57,29 @@ impl DetailReader {
     }
 
     pub(super) async fn read(&mut self, entries: Vec<&Entry>) -> Result<Details, OpError> {
-        let files = self.ops.files(&self.call);
-        let mut details = Details { app: self.app, ..Details::default() };
+        Ok(self.read_with_space(entries, Vec::new()).await?.0)
+    }
+
+    /// Also returns the used and free space of `shares`.
+    pub(super) async fn read_with_space(
+        &mut self,
+        entries: Vec<&Entry>,
+        shares: Vec<ShareId>,
+    ) -> Result<(Details, Vec<(ShareId, Space)>), OpError> {
+        let mut query = DetailQuery { space_of: shares, ..DetailQuery::default() };
         let folders: Vec<Target> =
             entries.iter().filter(|it| it.file.is_none()).filter_map(|it| it.target).collect();
         if self.with_sizes && !folders.is_empty() {
-            let effort = std::mem::replace(&mut self.effort, SizeEffort::Brief);
-            let sizes = files.folder_sizes(folders, effort).await?.into_iter();
-            details.sizes = sizes.filter_map(|(id, size)| Some((id, size?.bytes))).collect();
+            query.sizes_of =
+                Some((folders, std::mem::replace(&mut self.effort, SizeEffort::Brief)));
         }
-        if self.with_badges && !entries.is_empty() {
-            details.badges = files.badges(&entries).await?;
+        if self.with_badges {
+            query.badges_of = entries.iter().filter_map(|it| it.target.zip(it.share)).collect();
         }
+        let EntryDetails { spaces, sizes, badges } =
+            self.ops.files(&self.call).entry_details(query).await?;
+        let sizes = sizes.into_iter().filter_map(|(id, size)| Some((id, size?.bytes))).collect();
+        let mut details = Details { app: self.app, badges, sizes, locks: BTreeMap::new() };
         if !details.badges.locks.is_empty() {
             let account = self.ops.query(&self.call, dav::account).await?;
             for (target, view) in std::mem::take(&mut details.badges.locks) {
@@ -78,6 +90,6 @@ impl DetailReader {
                 details.locks.insert(target, ShownLock { view, owner, is_own });
             }
         }
-        Ok(details)
+        Ok((details, spaces))
     }
 }

@@ -47,13 +47,12 @@ pub(super) async fn propfind(request: &DavRequest, body: &mut Body) -> Result<Re
     let mounts = if lists_children { all_mounts.clone() } else { Vec::new() };
     let shared_items = &resource.found.location.shared_items;
     let tops: Vec<&Entry> = all_mounts.iter().chain(shared_items).chain([&entry]).collect();
-    let mut spaces = Vec::new();
+    let mut shares = Vec::new();
     if [Live::QuotaUsed, Live::QuotaAvailable, Live::Size].iter().any(|it| selection.has(*it)) {
-        let shares = tops.iter().filter_map(|entry| entry.share).collect();
-        spaces = request.local_files().space(shares).await?;
+        shares = tops.iter().filter_map(|entry| entry.share).collect();
     }
     let mut reader = DetailReader::new(request, selection.has(Live::Size));
-    let mut details = reader.read(tops).await?;
+    let (mut details, spaces) = reader.read_with_space(tops, shares).await?;
     for (share, space) in &spaces {
         // The desktop client compares the size with its free space, so an upper bound must do.
         details.sizes.entry(Target::Share(*share)).or_insert(space.used_bytes);

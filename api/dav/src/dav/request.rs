@@ -1,7 +1,7 @@
 //! An authenticated WebDAV request, and what its URLs lead to.
 
 use api_identity::state::IdentityState;
-use api_ops::files::{Files, Located};
+use api_ops::files::{Files, Located, Purpose};
 use api_ops::meta::command::ParentRef;
 use api_ops::meta::query::dav::{Entry, EntryKind, Layout};
 use api_ops::meta::query::lock::LockSelection;
@@ -83,16 +83,30 @@ impl DavRequest {
         self.resolve_with(self.files(), self.address.clone(), selection).await
     }
 
+    /// Like [`Self::resolve`], for a transfer.
+    pub(super) async fn resolve_for(&self, purpose: Purpose) -> Result<Resource, DavError> {
+        Box::pin(self.locate(self.files(), self.address.clone(), purpose)).await
+    }
+
     pub(super) async fn resolve_with(
         &self,
         files: Files<'_>,
         address: Address,
         selection: LockSelection,
     ) -> Result<Resource, DavError> {
+        Box::pin(self.locate(files, address, Purpose::Inspect(selection))).await
+    }
+
+    async fn locate(
+        &self,
+        files: Files<'_>,
+        address: Address,
+        purpose: Purpose,
+    ) -> Result<Resource, DavError> {
         let Area::Files(layout) = address.area else {
             return Err(DavError::forbidden("The URL is not that of a file or folder."));
         };
-        let mut found = files.locate(layout, address.segments.clone(), selection).await?;
+        let mut found = files.locate(layout, address.segments.clone(), purpose).await?;
         let agent = self.header("user-agent").unwrap_or_default();
         let entry = found.location.entry.as_ref();
         let is_shared_file =
@@ -103,6 +117,7 @@ impl DavRequest {
             && found.location.entry.as_ref().is_some_and(|it| !is_spelled(it, address.name()))
         {
             (found.location.entry, found.locks) = (None, Vec::new());
+            (found.version, found.permit) = (None, None);
         }
         Ok(Resource { address, found })
     }

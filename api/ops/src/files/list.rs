@@ -16,9 +16,9 @@ use crate::error::OpError;
 const CACHE_PERIOD: Duration = Duration::from_secs(600);
 
 #[derive(Default)]
-struct ListCaches {
+pub(super) struct ListCaches {
     orders: OrderCache,
-    sizes: SizeCache,
+    pub(super) sizes: SizeCache,
 }
 
 /// How many index rows one request for folder sizes may count.
@@ -109,7 +109,7 @@ impl Files<'_> {
     }
 
     /// The first use creates the caches, and starts the task that empties them.
-    fn list_caches(&self) -> Arc<ListCaches> {
+    pub(super) fn list_caches(&self) -> Arc<ListCaches> {
         Arc::clone(self.ops.state::<OnceLock<Arc<ListCaches>>>().get_or_init(|| {
             let caches = Arc::<ListCaches>::default();
             let (weak, world) = (Arc::downgrade(&caches), self.ops.world.clone());

@@ -33,7 +33,7 @@ pub use crate::meter::{FileStats, Operation};
 pub use archive::{Archive, ArchiveEntry, ArchivePart};
 pub use batch::{BatchFileWrite, BatchItem, FileBatch};
 pub use bulk::BulkProgress;
-pub use dav::{EntryListing, Located};
+pub use dav::{DetailQuery, EntryDetails, EntryListing, Located, Purpose, WritePermit};
 pub use delta::BaseSegment;
 pub use edit::{Edit, EditResult};
 pub use item::ItemUpdate;

@@ -2,6 +2,8 @@
 //!
 //! During a rolling upgrade from feature level 2, saves use that level's `Overwrite` command.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use node_base::{FileId, ShareId, feature};
 use raft_meta::Refusal;
 use raft_meta::command::dav::Overwrite;
@@ -17,6 +19,10 @@ use raft_meta::table::item::ItemId;
 
 use super::{FileDetails, Files, Operation};
 use crate::error::OpError;
+
+/// Whether this node has seen a level with saves. Levels only rise, so it need not look again.
+#[derive(Default)]
+struct HasSaves(AtomicBool);
 
 impl Files<'_> {
     /// Names the items that the actor's next writes come from, so that their restrictions carry
@@ -118,6 +124,9 @@ impl Files<'_> {
         folder: ParentRef,
         name: &str,
     ) -> Result<Option<ItemView>, OpError> {
+        if !self.is_level_2().await? {
+            return Ok(None);
+        }
         let wanted = name.to_owned();
         let displaced =
             self.ops.query(self.call, move |tables, viewer| match level::active(tables)? {
@@ -133,6 +142,12 @@ impl Files<'_> {
     }
 
     async fn is_level_2(&self) -> Result<bool, OpError> {
-        Ok(self.ops.read_local(level::active).await? < feature::SAVES)
+        let has_saves = &self.ops.state::<HasSaves>().0;
+        if !has_saves.load(Ordering::Relaxed)
+            && self.ops.read_local(level::active).await? >= feature::SAVES
+        {
+            has_saves.store(true, Ordering::Relaxed);
+        }
+        Ok(!has_saves.load(Ordering::Relaxed))
     }
 }

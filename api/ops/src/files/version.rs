@@ -8,12 +8,17 @@ use raft_meta::query::version::{self, NumberedVersion, VersionSelector};
 
 use super::{Files, Operation};
 use crate::error::OpError;
-use crate::gate::{FileVersion, OpenContent};
+use crate::gate::{FileVersion, FoundVersion, OpenContent};
 
 impl Files<'_> {
     /// Opens a version of a file for reading. Requires READ, and the content must pass the gate.
     pub async fn open(&self, file: FileId, which: VersionSelector) -> Result<OpenContent, OpError> {
         self.run(Operation::Open, self.ops.gate(self.call).open(file, which)).await
+    }
+
+    /// Like [`Self::open`], for the version that [`Self::locate`] has found for the same actor.
+    pub async fn open_found(&self, found: FoundVersion) -> Result<OpenContent, OpError> {
+        self.run(Operation::Open, self.ops.gate(self.call).open_found(found)).await
     }
 
     /// Opens the client's content that an unresolved conflict over a file holds. Requires READ.

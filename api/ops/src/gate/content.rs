@@ -13,7 +13,7 @@ use node_base::{ConflictId, FileId, Sha256, Sha256Hasher, TenantId};
 use raft::Consistency;
 use raft_meta::query::version::{self, ChunksPage, NumberedVersion};
 use raft_meta::query::{self};
-use raft_meta::table::item::{ChunkRef, Content};
+use raft_meta::table::item::{ChunkRef, Content, Version};
 use raft_meta::{Reader, TableError};
 
 use crate::audit::ReadKind;
@@ -27,6 +27,8 @@ use read_ahead::ReadAhead;
 pub use raft_meta::query::version::VersionSelector;
 
 const HASH_BATCH_BYTES: usize = 4 << 20;
+/// The chunks of a file up to this size are looked up when it is opened.
+const LOCATED_BYTES_MAX: u64 = 1 << 20;
 
 /// A file version that the caller is permitted to read, without access to its bytes.
 pub struct FileVersion {
@@ -42,6 +44,32 @@ pub struct OpenContent {
     version: FileVersion,
     /// The conflict that holds the content, if it is not one of the file's versions.
     conflict: Option<ConflictId>,
+    located: Option<LocatedChunks>,
+}
+
+/// All chunks of a small version. Finding them with the version saves its download a query.
+pub(super) struct LocatedChunks {
+    pieces: Vec<Piece>,
+    /// [`Ops::auth_epoch`] before the query, which found the caller to be active.
+    auth_epoch: u64,
+}
+
+impl LocatedChunks {
+    /// Returns `None` for a large version, and where the walk of the manifest may report an error.
+    pub(super) fn find(
+        tables: &dyn Reader,
+        tenant: TenantId,
+        version: &Version,
+        auth_epoch: u64,
+    ) -> Result<Option<Self>, TableError> {
+        let Content::Inline(chunks) = &version.content else { return Ok(None) };
+        if version.size > LOCATED_BYTES_MAX || chunks.len() > 1 && lost::has_any(tables, tenant)? {
+            return Ok(None);
+        }
+        let page = ChunksPage { offset: 0, chunks: chunks.clone(), next: None };
+        let pieces = pieces(tables, tenant, &page, &(0..version.size))?;
+        Ok(pieces.map(|pieces| Self { pieces, auth_epoch }))
+    }
 }
 
 impl Deref for OpenContent {
@@ -110,7 +138,11 @@ impl FileVersion {
 
 impl OpenContent {
     pub(super) fn new(version: FileVersion, conflict: Option<ConflictId>) -> Self {
-        Self { version, conflict }
+        Self { version, conflict, located: None }
+    }
+
+    pub(super) fn with_chunks(self, located: Option<LocatedChunks>) -> Self {
+        Self { located, ..self }
     }
 
     /// Streams `range`, which must lie within the size. If it exceeds an egress budget, the first
@@ -141,6 +173,8 @@ impl OpenContent {
         let (file, conflict) = (self.file, self.conflict);
         let numbered = Box::new(self.numbered.clone());
         let (ops, call) = (self.ops.clone(), Box::new(self.call.clone()));
+        let located = self.located.as_ref().filter(|_| range == (0..self.size()));
+        let located = located.map(|located| (located.pieces.clone(), located.auth_epoch));
         let charged = Box::pin(async move {
             let length = range.end.saturating_sub(range.start);
             let mut egress = EgressCharge::new(ops.clone(), &call.actor, length).await?;
@@ -151,13 +185,16 @@ impl OpenContent {
                 kind,
                 length < numbered.version.size,
             );
-            let bytes = read(
-                &ops,
-                ReadFor::Caller(call),
-                numbered.version.content,
+            let located = located.filter(|(_, auth_epoch)| *auth_epoch == ops.auth_epoch());
+            let walk = ManifestWalk {
+                ops: ops.clone(),
+                reader: ReadFor::Caller(call),
+                content: numbered.version.content,
                 range,
-                Priority::Foreground,
-            );
+                next: None,
+                located: located.map(|(pieces, _)| pieces),
+            };
+            let bytes = walk.read(Priority::Foreground);
             Ok::<_, OpError>(bytes.inspect_ok(move |chunk| {
                 // The transfer goes on until the stream is dropped.
                 let _ = &transfer;
@@ -232,14 +269,8 @@ pub(super) fn read(
     range: Range<u64>,
     priority: Priority,
 ) -> impl Stream<Item = Result<VerifiedChunk, OpError>> + use<> {
-    let caller = match &reader {
-        ReadFor::Caller(call) => Some((call.clone(), ops.auth_epoch())),
-        ReadFor::Node(_) => None,
-    };
-    let walk = ManifestWalk { ops: ops.clone(), reader, content, range, next: None };
-    let pages = Box::pin(stream::try_unfold(walk, ManifestWalk::step).fuse());
-    let read_ahead = ReadAhead::new(ops.clone(), caller, pages, priority);
-    stream::try_unfold(read_ahead, ReadAhead::step).map_ok(stream::iter).try_flatten()
+    let ops = ops.clone();
+    ManifestWalk { ops, reader, content, range, next: None, located: None }.read(priority)
 }
 
 type ReadPieces = Vec<Result<VerifiedChunk, OpError>>;
@@ -323,6 +354,7 @@ impl Ops {
 }
 
 /// A byte range within one chunk.
+#[derive(Clone)]
 struct Piece {
     key: ChunkKey,
     from: usize,
@@ -347,12 +379,29 @@ struct ManifestWalk {
     range: Range<u64>,
     /// The index of the next page's first chunk, once the first page is found.
     next: Option<u64>,
+    /// The pieces of all of `range`, if they are known.
+    located: Option<Vec<Piece>>,
 }
 
 impl ManifestWalk {
+    fn read(self, priority: Priority) -> impl Stream<Item = Result<VerifiedChunk, OpError>> {
+        let ops = self.ops.clone();
+        let caller = match &self.reader {
+            ReadFor::Caller(call) => Some((call.clone(), ops.auth_epoch())),
+            ReadFor::Node(_) => None,
+        };
+        let pages = Box::pin(stream::try_unfold(self, Self::step).fuse());
+        let read_ahead = ReadAhead::new(ops, caller, pages, priority);
+        stream::try_unfold(read_ahead, ReadAhead::step).map_ok(stream::iter).try_flatten()
+    }
+
     async fn step(mut self) -> Result<Option<(Vec<Piece>, Self)>, OpError> {
         if self.range.is_empty() {
             return Ok(None);
+        }
+        if let Some(pieces) = self.located.take() {
+            self.range.start = self.range.end;
+            return Ok(Some((pieces, self)));
         }
         let (content, range, next) = (self.content.clone(), self.range.clone(), self.next);
         let find = move |tables: &dyn Reader, tenant| {

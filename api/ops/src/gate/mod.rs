@@ -15,8 +15,8 @@ use node_base::{ConflictId, FileId, Timestamp, UserId};
 use raft_meta::access::Viewer;
 use raft_meta::outcome::ResourceKind;
 use raft_meta::query::antivirus::{self, ScanState};
-use raft_meta::query::sync;
 use raft_meta::query::version::{self, NumberedVersion};
+use raft_meta::query::{Denied, sync};
 use raft_meta::table::antivirus::ScanSubject;
 use raft_meta::table::guest::GuestRefusal;
 use raft_meta::table::item::ItemId;
@@ -26,6 +26,7 @@ use raft_meta::{Actor, Reader, Refusal, TableError};
 use crate::call::{Call, Ops};
 use crate::content_rules::RuleVerdict;
 use crate::error::OpError;
+use content::LocatedChunks;
 pub(crate) use content::Priority;
 pub use content::{FileVersion, OpenContent, VersionSelector};
 pub(crate) use verdict::ScanWait;
@@ -68,6 +69,30 @@ impl Candidate {
         let held_until = raft_meta::query::draft::held_until(tables, viewer, file, version)?;
         let is_for_guest = viewer.is_guest();
         Ok(Box::new(Self { file, numbered, subject, is_for_guest, scan, reader, held_until }))
+    }
+}
+
+/// A version that a query has found for a download, and that has not passed the gate yet.
+pub struct FoundVersion {
+    candidate: Box<Candidate>,
+    chunks: Option<LocatedChunks>,
+}
+
+impl FoundVersion {
+    /// Requires READ. `auth_epoch` is [`Ops::auth_epoch`] before the query.
+    pub(crate) fn read(
+        tables: &dyn Reader,
+        viewer: &Viewer,
+        (file, which): (FileId, VersionSelector),
+        auth_epoch: u64,
+    ) -> Result<Self, Denied> {
+        let numbered = version::get(tables, viewer, file, which)?;
+        // A link can end while its visitor waits at the gate, and only a later query shows that.
+        let chunks = match viewer.actor().as_user() {
+            Some(_) => LocatedChunks::find(tables, viewer.tenant(), &numbered.version, auth_epoch)?,
+            None => None,
+        };
+        Ok(Self { candidate: Candidate::of_version(tables, viewer, file, numbered)?, chunks })
     }
 }
 
@@ -123,7 +148,17 @@ impl<'a> Gate<'a> {
         file: FileId,
         which: VersionSelector,
     ) -> Result<OpenContent, OpError> {
-        self.open_candidate(self.find(file, which).await?, RuleAudit::Recorded).await
+        let auth_epoch = self.ops.auth_epoch();
+        let found = self.ops.query(self.call, move |tables, viewer| {
+            FoundVersion::read(tables, viewer, (file, which), auth_epoch)
+        });
+        self.open_found(found.await?).await
+    }
+
+    /// Opens a version that an earlier query of the same actor has found.
+    pub(crate) async fn open_found(self, found: FoundVersion) -> Result<OpenContent, OpError> {
+        let open = self.open_candidate(found.candidate, RuleAudit::Recorded).await?;
+        Ok(open.with_chunks(found.chunks))
     }
 
     /// Opens the current version for a thumbnail that the caller has not asked to see.

@@ -7,6 +7,7 @@ use api_http::body_limit::BodyLimit;
 use api_identity::state::IdentityState;
 use api_ops::Call;
 use api_ops::files::Files;
+use api_ops::files::Purpose;
 use api_ops::meta::query::dav::{Entry, Layout};
 use api_ops::meta::query::lock::LockSelection;
 use axum::Json;
@@ -94,8 +95,8 @@ impl AppRequest {
 
     /// Returns what is at a path of the caller's tree.
     pub(super) async fn entry(&self, path: &str) -> Result<Entry, DavError> {
-        let found =
-            self.files().locate(Layout::Home, segments(path), LockSelection::Covering).await?;
+        let purpose = Purpose::Inspect(LockSelection::Covering);
+        let found = self.files().locate(Layout::Home, segments(path), purpose).await?;
         found.location.entry.ok_or_else(DavError::not_found)
     }
 
