@@ -1,7 +1,7 @@
 // The methods for tenants, users, groups, service accounts and keys.
 import { collect } from './listings.js';
 import { type Fields, refuseUnknown, requireEntries, snakeCase } from './options.js';
-import { idOf, route } from './places.js';
+import { idOfKind, route } from './places.js';
 import type { Transport } from './transport.js';
 import type { Ref, Schemas } from './types.js';
 
@@ -20,17 +20,33 @@ function keyRequest(name: string, options: KeyOptions = {}) {
   return { ...snakeCase(options), name };
 }
 
+const belowApi = (path: string) => path.replace(/^\/api\/v1(?=\/)/, '');
+
 export class AdminMethods {
   constructor(readonly transport: Transport) {}
 
-  /** Calls any JSON route below `/api/v1`, without types. `api` has the typed operations. */
+  /** Calls any JSON route, with or without `/api/v1`. `api` has the typed operations. */
   request<T = unknown>(
     method: string,
     path: string,
     body?: unknown,
     query?: Record<string, unknown>,
   ): Promise<T> {
-    return this.transport.json(method, path, { body: body ?? undefined, query });
+    return this.transport.json(method, belowApi(path), { body: body ?? undefined, query });
+  }
+
+  /**
+   * Like `request`, but returns the response before its body has arrived, as for a ZIP archive, a
+   * CSV export or a batch. Read or cancel the body. If it breaks, reading throws `NetworkError`.
+   */
+  requestRaw(
+    method: string,
+    path: string,
+    body?: unknown,
+    query?: Record<string, unknown>,
+  ): Promise<Response> {
+    const options = { body: body ?? undefined, query, stream: true };
+    return this.transport.send(method, belowApi(path), options);
   }
 
   /** Returns the token's user, tenant, scopes and limit. */
@@ -146,7 +162,9 @@ export class AdminMethods {
 
   /** Adds a user or service account to a group. */
   async addGroupMember(group: Ref, user: Ref): Promise<Schemas['GroupMember']> {
-    return this.request('POST', route`/admin/groups/${group}/members`, { user_id: idOf(user) });
+    return this.request('POST', route`/admin/groups/${group}/members`, {
+      user_id: idOfKind(user, 'user'),
+    });
   }
 
   /** Removes a user or service account from a group. */
@@ -166,7 +184,7 @@ export class AdminMethods {
   ): Promise<Schemas['ServiceAccount']> {
     refuseUnknown(rest);
     requireEntries('scopes', scopes);
-    const body = { name, scopes, acts_for_group_id: actsFor && idOf(actsFor) };
+    const body = { name, scopes, acts_for_group_id: actsFor && idOfKind(actsFor, 'group') };
     return this.request('POST', '/admin/service-accounts', body);
   }
 

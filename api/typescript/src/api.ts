@@ -1,6 +1,6 @@
 // Every operation of the API, typed from the OpenAPI document.
 import { rows } from './listings.js';
-import { segment } from './places.js';
+import { segment } from './segment.js';
 import {
   type Connection,
   encodeQuery,

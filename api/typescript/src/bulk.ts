@@ -1,6 +1,6 @@
 // The methods that act on many items in one operation.
 import { ScaiDriveError } from './errors.js';
-import { idOf, route } from './places.js';
+import { idOf, idOfKind, route } from './places.js';
 import { ShareMethods } from './shares.js';
 import { sleep } from './signals.js';
 import type { Ref, Schemas } from './types.js';
@@ -16,15 +16,17 @@ export interface ConflictOptions {
 const SELECTION_MAX = 100_000;
 const POLL_MS = 200;
 
+const containerOf = (to: Ref) => idOfKind(to, 'folder', 'share');
+
 export class BulkMethods extends ShareMethods {
   /** Moves files and folders. Each succeeds or fails on its own. */
   async moveMany(items: Ref[], to: Ref, { onConflict }: ConflictOptions = {}): Promise<Result[]> {
-    return this.#run({ action: 'move', to: idOf(to), on_conflict: onConflict }, items);
+    return this.#run({ action: 'move', to: containerOf(to), on_conflict: onConflict }, items);
   }
 
   /** Copies files and folders on the server. Each succeeds or fails on its own. */
   async copyMany(items: Ref[], to: Ref, { onConflict }: ConflictOptions = {}): Promise<Result[]> {
-    return this.#run({ action: 'copy', to: idOf(to), on_conflict: onConflict }, items);
+    return this.#run({ action: 'copy', to: containerOf(to), on_conflict: onConflict }, items);
   }
 
   /** Moves files and folders to the trash. Each succeeds or fails on its own. */
@@ -39,7 +41,7 @@ export class BulkMethods extends ShareMethods {
 
   /** Permanently deletes all items in a share's trash that the caller may delete. */
   async emptyTrash(share: Ref): Promise<Result[]> {
-    const query = { share_id: idOf(share) };
+    const query = { share_id: idOfKind(share, 'share') };
     type Preview = Schemas['EmptyTrashPreview'];
     const preview = await this.transport.json<Preview>('GET', '/trash/empty', { query });
     const body = { share_ids: preview.share_ids, unchanged_since: preview.unchanged_since };

@@ -1,10 +1,10 @@
 // The client: files, folders, transfers, changes, search and tokens.
 import { type Api, createApi, createPaginate, type Paginate } from './api.js';
-import { BulkMethods } from './bulk.js';
 import type { TokenProvider } from './credentials.js';
 import { exchange, type TokenLimits } from './exchange.js';
 import { ChangeFeed, type FeedOptions } from './feed.js';
-import { children, collect, snapshot } from './listings.js';
+import { collect } from './listings.js';
+import { refuseUnknown } from './options.js';
 import {
   currentShare,
   idOf,
@@ -16,7 +16,9 @@ import {
   split,
 } from './places.js';
 import { type PassageOptions, passages, search, type SearchOptions } from './search.js';
+import { SharingMethods } from './sharing.js';
 import { abortable } from './signals.js';
+import { children, snapshot } from './snapshot.js';
 import { Transport, type TransportOptions } from './transport.js';
 import type {
   AttributePatch,
@@ -43,6 +45,13 @@ type Updated<T> = T extends string
       ? Written<Folder>
       : Written<DriveFile> | Written<Folder>;
 
+const COPY_WAIT_MS = 3_600_000;
+
+function targetOf(folder: Ref): Schemas['Target'] {
+  const { shareId, folderId = 'root' } = split(folder);
+  return { target_share_id: shareId, target_folder_id: folderId };
+}
+
 function connect(url: string | URL, token?: TokenProvider, options?: TransportOptions): Transport {
   if (token === undefined)
     throw new TypeError('the token is missing; pass a key, or a function that returns one');
@@ -57,7 +66,7 @@ function connect(url: string | URL, token?: TokenProvider, options?: TransportOp
  * Methods take an id, or any object that has one. Where a share or folder is optional, the default
  * is the one that the token is limited to.
  */
-export class Client extends BulkMethods {
+export class Client extends SharingMethods {
   /** Every operation of the API, as in `await client.api.GET('/api/v1/users/me')`. */
   readonly api: Api;
   /** Yields the rows of any list, page after page, as in `paginate('/api/v1/shares', 'shares')`. */
@@ -124,7 +133,8 @@ export class Client extends BulkMethods {
   /** Yields everything below a folder or in a share, parents first. */
   async *walk(folder?: Ref): AsyncGenerator<Item, void> {
     const root = await orDefault(this.transport, folder);
-    yield* snapshot(this.transport, await this.#shareOf(root), split(root).folderId);
+    const { folderId } = split(root);
+    yield* snapshot(this.transport, await this.#shareOf(root), folderId);
   }
 
   /** Creates a folder, or throws `NameConflictError`. */
@@ -148,9 +158,19 @@ export class Client extends BulkMethods {
 
   /** Moves a file or folder, which keeps its id. */
   async move<T extends Ref>(item: T, folder: Ref): Promise<Updated<T>> {
-    const { shareId, folderId = 'root' } = split(folder);
-    const target = { target_share_id: shareId, target_folder_id: folderId };
-    return this.request('POST', `${itemRoute(item)}/move`, target);
+    return this.request('POST', `${itemRoute(item)}/move`, targetOf(folder));
+  }
+
+  /** Copies a file or folder on the server. A name that is taken throws `NameConflictError`. */
+  async copy<T extends Ref>(
+    item: T,
+    folder: Ref,
+    { name, ...rest }: { name?: string } = {},
+  ): Promise<Updated<T>> {
+    refuseUnknown(rest);
+    const body = { ...targetOf(folder), name };
+    // The server responds when the copy is complete.
+    return this.transport.json('POST', `${itemRoute(item)}/copy`, { body, waitMs: COPY_WAIT_MS });
   }
 
   /** Moves a file or folder to the trash. */

@@ -1,10 +1,12 @@
 // Downloads that verify each chunk, and continue after a broken connection.
-import { IntegrityError, NetworkError } from './errors.js';
+import { BodyReader } from './body.js';
+import { IntegrityError } from './errors.js';
 import { acceptOnly } from './options.js';
 import { idOf, route } from './places.js';
 import { type Connection, type Transport, transportOf } from './transport.js';
 import type { DriveFile, Ref, Schemas } from './types.js';
 import { adjacentRuns } from './upload/chunker.js';
+import { concat } from './upload/delta.js';
 import { reporter, type TransferOptions } from './upload/options.js';
 import { sha256 } from './upload/sha256.js';
 
@@ -23,34 +25,8 @@ export interface StreamOptions extends ReadOptions {
   length?: number;
 }
 
-/** Takes a response's body apart into pieces of known sizes. */
-class BodyReader {
-  readonly #reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
-  #rest: Uint8Array = new Uint8Array();
-
-  constructor(response: Response) {
-    this.#reader = response.body?.getReader();
-  }
-
-  /** Consumes `size` bytes, and copies them into `target` if there is one. */
-  async take(size: number, target?: Uint8Array): Promise<void> {
-    for (let done = 0; done < size;) {
-      if (this.#rest.length === 0) {
-        const part = (await this.#reader?.read())?.value;
-        if (!part) throw new NetworkError('The download broke off before its end.');
-        this.#rest = part;
-      }
-      const piece = this.#rest.subarray(0, size - done);
-      target?.set(piece, done);
-      done += piece.length;
-      this.#rest = this.#rest.subarray(piece.length);
-    }
-  }
-
-  async close(): Promise<void> {
-    await this.#reader?.cancel().catch(() => {});
-  }
-}
+/** Returns the SHA-256 of content that is in pieces. */
+export type Hasher = (pieces: Uint8Array[]) => string | Promise<string>;
 
 /** The content of one version of a file. */
 export class RemoteVersion {
@@ -70,8 +46,8 @@ export class RemoteVersion {
     return new RemoteVersion(transport, idOf(file), version, manifest);
   }
 
-  /** Yields chunks with their verified bytes. Adjacent ones share a request. */
-  async *fetch(chunks: Chunk[]): AsyncGenerator<[Chunk, Bytes], void> {
+  /** Yields chunks with their verified bytes, in pieces. Adjacent ones share a request. */
+  async *fetch(chunks: Chunk[], hash: Hasher): AsyncGenerator<[Chunk, Uint8Array[]], void> {
     for (const run of adjacentRuns(chunks)) {
       for (let next = 0, failures = 0; next < run.length;) {
         const start = (run[next] as Chunk).offset;
@@ -79,10 +55,10 @@ export class RemoteVersion {
         const body = new BodyReader(response);
         try {
           // A proxy may ignore the range.
-          if (response.status !== 206) await body.take(start);
+          if (response.status !== 206) await body.skip(start);
           for (; next < run.length; next++) {
             const chunk = run[next] as Chunk;
-            yield [chunk, await this.#verified(chunk, body)];
+            yield [chunk, await this.#verified(chunk, body, hash)];
             failures = 0;
           }
         } catch (error) {
@@ -94,6 +70,13 @@ export class RemoteVersion {
     }
   }
 
+  /** Like `fetch`, but yields each chunk as one array. */
+  async *fetchJoined(chunks: Chunk[]): AsyncGenerator<[Chunk, Bytes], void> {
+    let joined: Bytes = new Uint8Array();
+    const hash = (pieces: Uint8Array[]) => sha256((joined = concat(pieces)));
+    for await (const [chunk] of this.fetch(chunks, hash)) yield [chunk, joined];
+  }
+
   #request(start: number, last: Chunk): Promise<Response> {
     return this.transport.send('GET', route`/files/${this.fileId}/content`, {
       query: { version: this.version },
@@ -103,11 +86,10 @@ export class RemoteVersion {
     });
   }
 
-  async #verified(chunk: Chunk, body: BodyReader): Promise<Bytes> {
+  async #verified(chunk: Chunk, body: BodyReader, hash: Hasher): Promise<Uint8Array[]> {
     this.transport.options.signal?.throwIfAborted();
-    const bytes = new Uint8Array(chunk.size);
-    await body.take(chunk.size, bytes);
-    if ((await sha256(bytes)) === chunk.sha256) return bytes;
+    const pieces = await body.take(chunk.size);
+    if ((await hash(pieces)) === chunk.sha256) return pieces;
     const place = `${this.fileId} at offset ${chunk.offset}`;
     throw new IntegrityError(`The bytes of ${place} arrived corrupt.`);
   }
@@ -125,7 +107,7 @@ export async function read(
   const content = new Uint8Array(remote.manifest.size);
   const report = reporter(content.length, options);
   report(0);
-  for await (const [{ offset, size }, bytes] of remote.fetch(remote.manifest.chunks)) {
+  for await (const [{ offset, size }, bytes] of remote.fetchJoined(remote.manifest.chunks)) {
     content.set(bytes, offset);
     report(offset + size);
   }
@@ -150,7 +132,7 @@ export async function* stream(
     ({ offset, size }) => Math.max(offset, start) < Math.min(offset + size, end),
   );
   report(0);
-  for await (const [{ offset, size }, bytes] of remote.fetch(chunks)) {
+  for await (const [{ offset, size }, bytes] of remote.fetchJoined(chunks)) {
     report(Math.min(offset + size, end) - start);
     yield bytes.subarray(Math.max(start - offset, 0), end - offset);
   }

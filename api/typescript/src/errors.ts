@@ -21,7 +21,7 @@ export class SignatureError extends ScaiDriveError {
   override name = 'SignatureError';
 }
 
-/** `uploadMany` stored `files`, but not those in `errors`. The keys of both are paths. */
+/** A transfer of many items stored `files`, but not those in `errors`. The keys are paths. */
 export class BatchError extends ScaiDriveError {
   override name = 'BatchError';
 

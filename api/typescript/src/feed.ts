@@ -1,10 +1,11 @@
 // The change feed.
 import { isBrowser } from './credentials.js';
 import { NotFoundError } from './errors.js';
-import { collect, snapshot } from './listings.js';
+import { collect } from './listings.js';
 import { acceptOnly } from './options.js';
-import { idOf, liveLimit, segment, tokenLimit } from './places.js';
+import { idOfKind, liveLimit, tokenLimit } from './places.js';
 import { sleep } from './signals.js';
+import { snapshot } from './snapshot.js';
 import type { Transport } from './transport.js';
 import type { Abortable, Change, Item, Ref, Schemas, Share } from './types.js';
 
@@ -42,12 +43,12 @@ export class ChangeFeed implements AsyncIterable<Change> {
   /** Use `Client.changes` to get a feed. */
   static async open(transport: Transport, share?: Ref, options: FeedOptions = {}) {
     acceptOnly(options, 'cursor', 'follow');
-    let shareId = share === undefined ? undefined : idOf(share);
+    let shareId = share === undefined ? undefined : idOfKind(share, 'share');
     if (shareId === undefined) {
       const limit = await tokenLimit(transport.with({ signal: options.signal }));
       // A token's folder or file can move to another share, so it uses the feed of all shares.
       if (limit.resource_type === 'share') shareId = limit.resource_id ?? undefined;
-    } else segment(shareId);
+    }
     const feed = new ChangeFeed(transport, shareId, options);
     if (options.cursor === 'latest') await feed.#fetch(0);
     return feed;

@@ -11,6 +11,7 @@ export { DEFAULT_RETRY, isTransient, type RetryPolicy, sleep, withRetries } from
 export type { Condition, PassageOptions, QueryOptions, SearchOptions } from './search.js';
 export type { ConflictOptions } from './bulk.js';
 export type { ShareChanges, ShareOptions } from './shares.js';
+export type { GrantOptions, LinkOptions } from './sharing.js';
 export {
   type Connection,
   randomId,

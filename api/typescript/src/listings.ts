@@ -1,11 +1,7 @@
-// Lists that come in pages, and snapshots.
-import { NetworkError } from './errors.js';
-import { route } from './places.js';
+// Lists that come in pages.
 import type { SendOptions, Transport } from './transport.js';
-import type { Item, Schemas } from './types.js';
 
 const PAGE_ROWS = 100;
-const CHILDREN_PAGE_ROWS = 1000;
 
 type Page = Record<string, unknown> & { total?: number; next_cursor?: string | null };
 
@@ -41,39 +37,4 @@ export async function collect<Row>(
   const all: Row[] = [];
   for await (const row of rows<Row>(transport, path, key, { query })) all.push(row);
   return all;
-}
-
-export function children(
-  transport: Transport,
-  shareId: string | undefined,
-  folderId: string | undefined,
-): AsyncGenerator<Item, void> {
-  const query = { share_id: shareId, limit: CHILDREN_PAGE_ROWS };
-  return rows(transport, route`/folders/${folderId ?? 'root'}/children`, 'items', { query });
-}
-
-/** Yields the items below a share or folder, and returns the cursor that follows them. */
-export async function* snapshot(
-  transport: Transport,
-  shareId: string,
-  folderId?: string,
-): AsyncGenerator<Item, string> {
-  const query = { share_id: shareId, folder_id: folderId };
-  const { body } = await transport.send('GET', '/sync/snapshot', { query, stream: true });
-  const reader = body?.getReader();
-  const decoder = new TextDecoder();
-  try {
-    for (let rest = '', part; (part = (await reader?.read())?.value);) {
-      const lines = (rest + decoder.decode(part, { stream: true })).split('\n');
-      rest = lines.pop() ?? '';
-      for (const line of lines) {
-        const entry = JSON.parse(line) as Item | Schemas['SnapshotEnd'];
-        if (!('id' in entry)) return entry.cursor;
-        if (entry.id !== folderId) yield entry;
-      }
-    }
-  } finally {
-    await reader?.cancel().catch(() => {});
-  }
-  throw new NetworkError('The listing broke off before its end. Start it again.');
 }

@@ -1,5 +1,6 @@
 // Ids in paths, and the share or folder that an argument or a token stands for.
 import { localError, NotFoundError, PermissionDeniedError } from './errors.js';
+import { segment } from './segment.js';
 import type { Transport } from './transport.js';
 import type { Ref, Schemas } from './types.js';
 
@@ -12,20 +13,59 @@ export function idOf(resource: Ref): string {
   return resource.id === 'root' && resource.share_id ? resource.share_id : resource.id;
 }
 
-/** Escapes an id, so that one from an untrusted source cannot select another route. */
-export function segment(id: string): string {
-  if (/^\.*$/.test(id)) throw new TypeError(`"${id}" is not an id`);
-  return encodeURIComponent(id);
+/** The prefix of each kind of id, and how to get one from a name. */
+const KINDS = {
+  file: ['fil_', '`find` looks up a path'],
+  folder: ['fld_', '`find` looks up a path'],
+  share: ['shr_', '`shares` lists the shares with their names'],
+  user: ['usr_', '`users({ search })` looks up a name or an address'],
+  group: ['grp_', '`groups` lists the groups with their names'],
+  tenant: ['tnt_', '`tenants` lists the tenants with their names'],
+} as const;
+
+type Kind = keyof typeof KINDS;
+
+export function kindOf(id: string): Kind | undefined {
+  if (id === 'root') return 'folder';
+  return (Object.keys(KINDS) as Kind[]).find((kind) => id.startsWith(KINDS[kind][0]));
 }
 
-/** A template tag that escapes each id of a path. */
+function adviceFor(found: Kind | undefined, expected: Kind[]): string {
+  if (!found)
+    return `pass an id: ${[...new Set(expected.map((it) => KINDS[it][1]))].join(', and ')}`;
+  if (expected.join() === 'file' && (found === 'folder' || found === 'share'))
+    return '`downloadFolder` and `uploadFolder` transfer a folder, and `children` lists it';
+  if (found === 'share') return 'a share has its own methods, such as `deleteShare`';
+  if (found === 'file' && expected.includes('folder'))
+    return 'pass its `folder_id` for its folder, or use `download` or `read` for its content';
+  if (expected.includes('share') && (found === 'file' || found === 'folder'))
+    return 'pass its `share_id`';
+  return 'check the order of the arguments';
+}
+
+/** Returns the id of a resource of one of these kinds. The server would only say "not found". */
+export function idOfKind(resource: Ref, ...kinds: Kind[]): string {
+  const id = idOf(resource);
+  const found = kindOf(id);
+  if (found && kinds.includes(found)) return id;
+  const given = found ? `the ${found} ${id}` : JSON.stringify(id);
+  throw new TypeError(
+    `expected a ${kinds.join(' or ')}, but got ${given}; ${adviceFor(found, kinds)}`,
+  );
+}
+
+/** A template tag that escapes each id of a path. After `/files/` and its like, it checks it. */
 export function route(parts: TemplateStringsArray, ...resources: (Ref | number)[]): string {
-  const ids = resources.map((it) => segment(typeof it === 'number' ? String(it) : idOf(it)));
+  const ids = resources.map((resource, at) => {
+    if (typeof resource === 'number') return segment(String(resource));
+    const kind = /\/(file|folder|share|user|group|tenant)s?\/$/.exec(parts[at] ?? '')?.[1];
+    return segment(kind ? idOfKind(resource, kind as Kind) : idOf(resource));
+  });
   return parts.reduce((path, part, at) => path + part + (ids[at] ?? ''), '');
 }
 
 export function itemType(item: Ref): 'file' | 'folder' {
-  return idOf(item).startsWith('fil_') ? 'file' : 'folder';
+  return kindOf(idOfKind(item, 'file', 'folder')) === 'file' ? 'file' : 'folder';
 }
 
 export function itemRoute(item: Ref): string {
@@ -34,10 +74,8 @@ export function itemRoute(item: Ref): string {
 
 /** Returns the id of a share or that of a folder. */
 export function split(container: Ref): { shareId?: string; folderId?: string } {
-  const id = idOf(container);
-  // The server would take an empty id for none, and so widen a search or use the share's root.
-  segment(id);
-  return id.startsWith('shr_') ? { shareId: id } : { folderId: id };
+  const id = idOfKind(container, 'folder', 'share');
+  return kindOf(id) === 'share' ? { shareId: id } : { folderId: id };
 }
 
 type Limit = Partial<Schemas['TokenLimit']>;
@@ -64,8 +102,8 @@ export async function orDefault(transport: Transport, container?: Ref): Promise<
 
 /** Returns the id of the share that now holds the resource. */
 export async function currentShare(transport: Transport, resource: Ref): Promise<string> {
-  const id = idOf(resource);
-  if (id.startsWith('shr_')) return id;
+  const id = idOfKind(resource, 'share', 'folder', 'file');
+  if (kindOf(id) === 'share') return id;
   try {
     return (await transport.json<{ share_id: string }>('GET', itemRoute(id))).share_id;
   } catch (error) {

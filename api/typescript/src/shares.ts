@@ -2,7 +2,7 @@
 import { AdminMethods } from './admin.js';
 import { collect } from './listings.js';
 import { type Fields, snakeCase } from './options.js';
-import { idOf, route } from './places.js';
+import { idOfKind, route } from './places.js';
 import type { Ref, Schemas, Share } from './types.js';
 
 type Member = Schemas['Member'];
@@ -46,7 +46,8 @@ export class ShareMethods extends AdminMethods {
   /** Creates a share, which the caller owns by default. */
   async createShare(name: string, options: ShareOptions = {}): Promise<Share> {
     const { owner, namePolicy, ...rest } = options;
-    const fields = { name, owner_id: owner && idOf(owner), settings: settingsOf({ namePolicy }) };
+    const owner_id = owner && idOfKind(owner, 'user', 'group');
+    const fields = { name, owner_id, settings: settingsOf({ namePolicy }) };
     return this.request('POST', '/shares', { ...snakeCase(rest), ...fields });
   }
 
@@ -84,7 +85,7 @@ export class ShareMethods extends AdminMethods {
     role: Schemas['RoleName'],
     options?: { expiresAt?: Date | string },
   ): Promise<Member> {
-    const id = idOf(member);
+    const id = idOfKind(member, 'user', 'group');
     const principal = {
       principal_id: id,
       principal_type: id.startsWith('grp_') ? 'group' : 'user',

@@ -221,7 +221,9 @@ export async function readJson<T>(response: Response, server: string): Promise<T
   try {
     return (text ? JSON.parse(text) : undefined) as T;
   } catch (cause) {
-    const advice = "Check the server's address, or set `parseAs` for a file's content.";
+    const advice = /^\s*</.test(text)
+      ? "Check the server's address."
+      : `For ${response.headers.get('Content-Type')}, use \`requestRaw\` or \`parseAs\`.`;
     throw new ScaiDriveError(`${server || 'The server'} did not return JSON. ${advice}`, { cause });
   }
 }

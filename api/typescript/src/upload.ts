@@ -6,7 +6,12 @@ export { type Connection, Transport, type TransportOptions } from './transport.j
 export type { DriveFile, Ref, Token, Written } from './types.js';
 export { type BatchFile, sendBatch } from './upload/batch.js';
 export { CHUNK_MAX, type Chunker } from './upload/chunker.js';
-export { type Upload, uploadMany, type UploadManyOptions } from './upload/many.js';
+export {
+  type EmptyFolder,
+  type Upload,
+  uploadMany,
+  type UploadManyOptions,
+} from './upload/many.js';
 export type {
   CommitOptions,
   Progress,

@@ -1,37 +1,49 @@
 // Downloads to disk that reuse the chunks of the file that they replace.
-import type { BigIntStats } from 'node:fs';
-import { type FileHandle, open, realpath, rename, rm, stat } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { createHash } from 'node:crypto';
+import { type FileHandle, realpath, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
 
 import { RemoteVersion } from '../download.js';
 import { IntegrityError } from '../errors.js';
 import { acceptOnly } from '../options.js';
 import { route } from '../places.js';
-import { type Connection, randomId, transportOf } from '../transport.js';
+import { type Connection, type Transport, transportOf } from '../transport.js';
 import type { DriveFile, Ref, Schemas } from '../types.js';
 import { readGroups } from '../upload/chunker.js';
 import { reporter, type TransferOptions } from '../upload/options.js';
-import { sha256 } from '../upload/sha256.js';
-import { fileSource, stampOf } from './sources.js';
+import {
+  type Destination,
+  ignoreAbsent,
+  overwrittenError,
+  replaceFile,
+  statusOf,
+  syncFolder,
+  writeAt,
+} from './replace.js';
+import { absolute, fileSource } from './sources.js';
 
 type Chunk = Schemas['ManifestChunk'];
-type Write = (chunk: Chunk, bytes: Uint8Array) => Promise<void>;
 
-function ignoreAbsent(error: NodeJS.ErrnoException): undefined {
-  if (error.code === 'ENOENT') return undefined;
-  throw error;
+/** Adjacent chunks are written together up to this size. */
+const WRITE_BYTES = 2 << 20;
+
+export interface DownloadOptions extends TransferOptions {
+  /** With `false`, files get the time of the download instead of the server's date. */
+  keepDates?: boolean;
 }
 
-const statusOf = (path: string) => stat(path, { bigint: true }).catch(ignoreAbsent);
+export function hashOf(pieces: Uint8Array[]): string {
+  return pieces.reduce((hash, piece) => hash.update(piece), createHash('sha256')).digest('hex');
+}
 
-function overwrittenError(path: string): IntegrityError {
-  return new IntegrityError(`${path} changed during the download, and was not replaced.`);
+/** Returns the date that the uploader gave, or else the server's own. */
+export function dateOf(file: DriveFile, { keepDates = true }: DownloadOptions): number | undefined {
+  return keepDates ? Date.parse(file.client_modified_at ?? file.modified_at) : undefined;
 }
 
 /**
  * Replaces `path` with the current version of a file, and fetches only the chunks that it lacks.
- * Returns the version that was written, to pass to `update` after an edit.
+ * The local file gets the version's date. Returns that version, to pass to `update` after an edit.
  *
  * The replacement is atomic, and does not happen if another program writes to `path` meanwhile. It
  * keeps the mode, owner and group. Node.js cannot read access control lists, so those are not kept.
@@ -40,51 +52,75 @@ export async function download(
   connection: Connection,
   file: Ref,
   path: string | URL,
-  options: TransferOptions = {},
+  options: DownloadOptions = {},
 ): Promise<DriveFile> {
-  acceptOnly(options, 'onProgress');
+  acceptOnly(options, 'onProgress', 'keepDates');
   const transport = transportOf(connection).with({ signal: options.signal });
-  const named = path instanceof URL ? fileURLToPath(path) : resolve(path);
+  const fileRoute = route`/files/${file}`;
+  const named = absolute(path);
   const target = (await realpath(named).catch(ignoreAbsent)) ?? named;
   const before = await statusOf(target);
   if (before && !before.isFile())
     throw new TypeError(`${target} is not a regular file; pass the path of the file to write`);
   // This error names the missing directory. A later one would name the temporary file.
   await stat(dirname(target));
-  const current = await transport.json<DriveFile>('GET', route`/files/${file}`);
+  const current = await transport.json<DriveFile>('GET', fileRoute);
   const remote = await RemoteVersion.open(transport, file, current.version);
-  const partial = join(dirname(target), `.scaidrive-${randomId()}.part`);
-  const handle = await open(partial, 'wx', before ? 0o600 : 0o666);
-  try {
-    const write = writerTo(handle, reporter(remote.manifest.size, options));
+  const executable = before ? undefined : current.executable;
+  const destination = { path: target, before, modifiedMs: dateOf(current, options), executable };
+  await saveVersion(transport, remote, destination, reporter(remote.manifest.size, options));
+  await syncFolder(dirname(target));
+  return current;
+}
+
+/** Writes a version to its destination. `report` receives the bytes that are done. */
+export function saveVersion(
+  transport: Transport,
+  remote: RemoteVersion,
+  destination: Destination,
+  report: (done: number) => void,
+): Promise<void> {
+  return replaceFile(destination, async (handle) => {
+    const writer = new ChunkWriter(handle, report);
     let missing = remote.manifest.chunks;
-    if (before) missing = await copyLocal(target, missing, write, transport.options.signal);
-    for await (const [chunk, bytes] of remote.fetch(missing)) await write(chunk, bytes);
-    if (before) await copyPermissions(before, handle);
-    await handle.sync();
-    await handle.close();
-    const after = await statusOf(target);
-    if ((after && stampOf(after)) !== (before && stampOf(before))) throw overwrittenError(target);
-    await rename(partial, target);
-    return current;
-  } finally {
-    await handle.close();
-    await rm(partial, { force: true });
+    report(0);
+    if (destination.before?.size)
+      missing = await copyLocal(destination.path, missing, writer, transport.options.signal);
+    for await (const [chunk, pieces] of remote.fetch(missing, hashOf))
+      await writer.add(chunk, pieces);
+    await writer.flush();
+  });
+}
+
+class ChunkWriter {
+  #pieces: Uint8Array[] = [];
+  /** The offsets of the pieces that wait. */
+  #start = 0;
+  #end = 0;
+  #done = 0;
+
+  constructor(
+    private readonly handle: FileHandle,
+    private readonly report: (done: number) => void,
+  ) {}
+
+  async add({ offset, size }: Chunk, pieces: Uint8Array[]): Promise<void> {
+    if (offset !== this.#end || this.#end - this.#start >= WRITE_BYTES) {
+      await this.flush();
+      this.#start = offset;
+    }
+    this.#pieces.push(...pieces);
+    this.#end = offset + size;
+    this.report((this.#done += size));
+  }
+
+  flush(): Promise<void> {
+    return writeAt(this.handle, this.#pieces.splice(0), this.#start);
   }
 }
 
-function writerTo(handle: FileHandle, report: (done: number) => void): Write {
-  let written = 0;
-  report(0);
-  return async ({ offset, size }, bytes) => {
-    for (let done = 0; done < size;)
-      done += (await handle.write(bytes, done, size - done, offset + done)).bytesWritten;
-    report((written += size));
-  };
-}
-
 /** Copies the chunks that the local file has, and returns the others. */
-async function copyLocal(path: string, chunks: Chunk[], write: Write, signal?: AbortSignal) {
+async function copyLocal(path: string, chunks: Chunk[], writer: ChunkWriter, signal?: AbortSignal) {
   const local = await fileSource(path);
   const offsets = new Map<string, number>();
   const missing: Chunk[] = [];
@@ -101,23 +137,11 @@ async function copyLocal(path: string, chunks: Chunk[], write: Write, signal?: A
       // A version with chunks of a fixed size can still match at the same offset.
       const offset = offsets.get(chunk.sha256) ?? chunk.offset;
       const bytes = offset + chunk.size <= local.size && (await local.read(offset, chunk.size));
-      if (bytes && (await sha256(bytes)) === chunk.sha256) await write(chunk, bytes);
+      if (bytes && hashOf([bytes]) === chunk.sha256) await writer.add(chunk, [bytes]);
       else missing.push(chunk);
     }
   } catch (error) {
     throw error instanceof IntegrityError ? overwrittenError(path) : error;
   }
   return missing;
-}
-
-/** Where the group cannot be kept, the mode is narrowed so that no user gains access. */
-async function copyPermissions(old: BigIntStats, handle: FileHandle): Promise<void> {
-  if (process.platform === 'win32') return;
-  await handle.chown(-1, Number(old.gid)).catch(() => {});
-  const mode = Number(old.mode) & 0o777;
-  const keepsGroup = (await handle.stat()).gid === Number(old.gid);
-  // The old group's members would count as others.
-  await handle.chmod(keepsGroup ? mode : mode & (0o700 | ((mode >> 3) & 0o007)));
-  // Only root may give a file away.
-  await handle.chown(Number(old.uid), -1).catch(() => {});
 }

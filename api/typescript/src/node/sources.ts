@@ -1,10 +1,11 @@
 // Sources for uploads from files and streams.
 import { createHash } from 'node:crypto';
-import type { BigIntStats } from 'node:fs';
+import { type BigIntStats, constants } from 'node:fs';
 import { type FileHandle, open, realpath, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
+import { fileURLToPath } from 'node:url';
 
 import { randomId } from '../transport.js';
 import { changedError, type Source } from '../upload/source.js';
@@ -14,6 +15,21 @@ const createChecksum = () => createHash('sha256');
 /** Returns a value that changes when a file is written or replaced. */
 export function stampOf({ ino, size, mtimeNs }: BigIntStats): string {
   return `${ino}/${size}/${mtimeNs}`;
+}
+
+/** Like `stampOf`, but also shows a write after which the old date was set again. */
+export const strictStampOf = (status: BigIntStats) => `${stampOf(status)}/${status.ctimeNs}`;
+
+/** Returns a file's date in the API's whole milliseconds, rounded down. */
+export function modifiedMsOf({ mtimeNs, mtimeMs }: BigIntStats): number {
+  return Number(mtimeMs) - (mtimeNs < mtimeMs * 1_000_000n ? 1 : 0);
+}
+
+export function absolute(path: string | URL): string {
+  if (path instanceof URL) return fileURLToPath(path);
+  // An unset variable must not stand for the working directory.
+  if (typeof path === 'string' && path !== '') return resolve(path);
+  throw new TypeError('the local path must be a file URL, or a string that is not empty');
 }
 
 async function readAt(handle: FileHandle, offset: number, length: number): Promise<Uint8Array> {
@@ -38,29 +54,41 @@ async function hidesItsSize(path: string): Promise<boolean> {
 }
 
 /**
- * Returns the content that a file has now. If the file changes later, an upload of the source
- * throws `IntegrityError`. The source holds no file open, so a program can have any number of them.
+ * Returns the content and the date that a file has now. If the file changes later, an upload of the
+ * source throws `IntegrityError`. It holds no file open, so a program can have any number of them.
  */
 export async function fileSource(path: string | URL): Promise<Source> {
   const status = await stat(path, { bigint: true });
   if (!status.isFile())
-    throw new TypeError(`${String(path)} is not a regular file; for a pipe, use \`streamSource\``);
+    throw new TypeError(
+      `${String(path)} is not a regular file; for a folder use \`uploadFolder\`, and for a pipe \`streamSource\``,
+    );
   const resolved = await realpath(path);
   if (status.size === 0n && (await hidesItsSize(resolved)))
     throw new TypeError(`${String(path)} does not report its size; use \`streamSource\``);
+  return sourceOf(resolved, status);
+}
+
+/** Returns the content that a file had at the time of `status`. */
+export function sourceOf(path: string, status: BigIntStats, stamp = stampOf): Source {
+  const expected = stamp(status);
   const read = async (offset: number, length: number) => {
-    const handle = await open(resolved).catch((error: NodeJS.ErrnoException) => {
+    // If a pipe has taken the file's place, opening it must not wait for a writer.
+    const flags = constants.O_RDONLY | constants.O_NONBLOCK;
+    const handle = await open(path, flags).catch((error: NodeJS.ErrnoException) => {
       throw error.code === 'ENOENT' ? changedError(error) : error;
     });
     try {
       const bytes = await readAt(handle, offset, length);
-      if (stampOf(await handle.stat({ bigint: true })) !== stampOf(status)) throw changedError();
+      if (stamp(await handle.stat({ bigint: true })) !== expected) throw changedError();
       return bytes;
     } finally {
       await handle.close();
     }
   };
-  return { size: Number(status.size), read, createChecksum };
+  const modifiedAt = new Date(modifiedMsOf(status));
+  const executable = process.platform === 'win32' ? undefined : !!(status.mode & 0o100n);
+  return { size: Number(status.size), read, createChecksum, modifiedAt, executable };
 }
 
 export interface SpooledSource extends Source {

@@ -6,12 +6,16 @@ import { type CommitOptions, reporter } from './options.js';
 /** A small file, in the fields of `POST /files/batch`. */
 export type BatchFile = Omit<Schemas['BatchItem'], 'client_ref'> & { content: Binary };
 
-/** Like `sendBatch`, but also returns the response, whose request id belongs to each error. */
+/**
+ * Like `sendBatch`, but also returns the response, whose request id belongs to each error. `join`
+ * makes the body from its parts.
+ */
 export async function postBatch(
   connection: Connection,
   shareId: string,
   files: BatchFile[],
   options: CommitOptions,
+  join = (parts: BlobPart[]): Binary => new Blob(parts),
 ): Promise<{ results: Schemas['BatchResult'][]; response: Response }> {
   const transport = transportOf(connection);
   const items = files.map((file, at) => ({ ...file, content: undefined, client_ref: String(at) }));
@@ -29,7 +33,7 @@ export async function postBatch(
   const response = await transport.send('POST', '/files/batch', {
     query: { share_id: shareId },
     headers: { 'Content-Type': `multipart/form-data; boundary=${boundary}` },
-    body: new Blob([...part('items', JSON.stringify(items)), ...contents, `--${boundary}--\r\n`]),
+    body: join([...part('items', JSON.stringify(items)), ...contents, `--${boundary}--\r\n`]),
     signal: options.signal,
     beforeAttempt: options.beforeCommit,
     onUploadProgress: (fraction) => report(Math.floor(total * fraction)),

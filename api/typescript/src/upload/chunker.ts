@@ -1,8 +1,8 @@
 // FastCDC 2020 with the server's parameters. Clients that cut alike share their chunks.
 import type { Schemas } from '../types.js';
 import { type Gear, gearTable } from './gear.js';
-import { sha256 } from './sha256.js';
-import type { Source } from './source.js';
+import { viewOf } from './sha256.js';
+import { hashPart, type Source } from './source.js';
 
 export type Chunk = Schemas['DeclaredChunk'];
 
@@ -36,27 +36,59 @@ function highHash(gear: Gear, bytes: Uint8Array, last: number): number {
 }
 
 /**
+ * Returns the first offset from `start` at which the lower half of the hash matches a mask, or
+ * `limit`. It takes four bytes in each step, which halves the time.
+ */
+function findCandidate(
+  table: Int32Array,
+  view: DataView,
+  start: number,
+  limit: number,
+  mask: number,
+) {
+  let hash = 0;
+  // The lower half depends on the last 32 bytes only.
+  let at = Math.max(CHUNK_MIN, start - 32);
+  for (; at < start; at++) hash = ((hash << 1) + (table[view.getUint8(at)] as number)) | 0;
+  for (; at + 4 <= limit; at += 4) {
+    const word = view.getInt32(at, true);
+    hash = ((hash << 1) + (table[word & 255] as number)) | 0;
+    if ((hash & mask) === 0) return at;
+    hash = ((hash << 1) + (table[(word >>> 8) & 255] as number)) | 0;
+    if ((hash & mask) === 0) return at + 1;
+    hash = ((hash << 1) + (table[(word >>> 16) & 255] as number)) | 0;
+    if ((hash & mask) === 0) return at + 2;
+    hash = ((hash << 1) + (table[word >>> 24] as number)) | 0;
+    if ((hash & mask) === 0) return at + 3;
+  }
+  for (; at < limit; at++) {
+    hash = ((hash << 1) + (table[view.getUint8(at)] as number)) | 0;
+    if ((hash & mask) === 0) return at;
+  }
+  return limit;
+}
+
+/**
  * Returns the length of the chunk at the start of `bytes`, which must hold `CHUNK_MAX` bytes or
  * the rest of the file.
  *
- * JavaScript has no fast 64-bit integers. The loop rolls only the lower half of the hash, and the
+ * JavaScript has no fast 64-bit integers. The search rolls only the lower half of the hash, and the
  * upper half is computed where the lower one matches.
  */
 export function chunkLength(bytes: Uint8Array): number {
   const gear = gearTable();
+  const view = viewOf(bytes);
   const length = Math.min(bytes.length, CHUNK_MAX);
   // The algorithm walks pairs of bytes, so it never tests an odd last byte.
   const end = length & ~1;
-  const table = gear.low;
-  let hash = 0;
   let at = CHUNK_MIN;
   for (const [{ high, low }, limit] of [
     [STRICT, Math.min(CHUNK_AVERAGE, end)],
     [RELAXED, end],
   ] as const) {
-    for (; at < limit; at++) {
-      hash = ((hash << 1) + (table[bytes[at] as number] as number)) | 0;
-      if ((hash & low) === 0 && (highHash(gear, bytes, at) & high) === 0) return at;
+    while (at < limit && (at = findCandidate(gear.low, view, at, limit, low)) < limit) {
+      if ((highHash(gear, bytes, at) & high) === 0) return at;
+      at++;
     }
   }
   return length;
@@ -100,7 +132,7 @@ export async function* readGroups(
       signal?.throwIfAborted();
       const rest = bytes.subarray(offset - start);
       const content = rest.subarray(0, chunkLength(rest));
-      const hash = sha256(content);
+      const hash = hashPart(source, content);
       onChunk?.(content);
       // Waiting for each hash also lets this thread do its other work.
       chunks.push({ sha256: await hash, size: content.length });

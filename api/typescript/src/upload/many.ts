@@ -13,18 +13,24 @@ import {
   ScaiDriveError,
   ValidationError,
 } from '../errors.js';
-import { currentShare, orDefault, route, split } from '../places.js';
+import { broadKey } from '../names.js';
+import { currentShare, idOfKind, orDefault, route, split } from '../places.js';
+import { Pool } from '../pool.js';
 import { type Connection, type Transport, transportOf } from '../transport.js';
 import type { AttributePatch, DriveFile, Ref, Schemas, Written } from '../types.js';
 import { type BatchFile, postBatch } from './batch.js';
 import type { Chunker } from './chunker.js';
-import { formatTime, type Progress, type TransferOptions } from './options.js';
+import { concat } from './delta.js';
+import { formatTime, type Progress, Tally, type TransferOptions } from './options.js';
 import { uploadTo } from './session.js';
-import { type Content, hasContent, type Source, toSource } from './source.js';
+import { type Content, hasContent, hashPart, type Source, toSource } from './source.js';
 import { Tree } from './tree.js';
 
 const SMALL_FILE_BYTES = 4 << 20;
-const REQUEST_BYTES = 8 << 20;
+/** A larger new version gets a session, which sends only what differs. */
+const SMALL_VERSION_BYTES = 1 << 20;
+const REQUESTS_MAX = 4;
+const REQUEST_BYTES = 4 << 20;
 const REQUEST_FILES = 250;
 /** The server takes 1 MiB of attributes in one request, and a character has up to 3 bytes. */
 const REQUEST_JSON_LENGTH = 256 << 10;
@@ -35,8 +41,20 @@ export interface Upload {
   /** Relative to the folder, such as `2026/plan.txt`. */
   path: string;
   attributes?: AttributePatch;
+  /** The default is the date of a `fileSource` or `File`. */
   clientModifiedAt?: Date;
+  /** A file that gets the content as a new version, unless it has changed since. */
+  replaces?: Written<DriveFile>;
 }
+
+/** A folder for `uploadMany` to create, even if no file is in it. */
+export interface EmptyFolder {
+  /** Ends with a slash, such as `2026/drafts/`. */
+  path: `${string}/`;
+  content?: undefined;
+}
+
+type Entry = Upload | EmptyFolder;
 
 export interface UploadManyOptions extends TransferOptions {
   chunker?: Chunker;
@@ -45,29 +63,53 @@ export interface UploadManyOptions extends TransferOptions {
 /**
  * Stores files of any size, small ones in batches, and returns them by path.
  *
- * It creates missing folders and replaces no content. A file that exists with equal content counts
- * as stored, so a call can be repeated. If single files fail, it stores the others and then throws
- * `BatchError`. Without `READ`, a file's `id` may be empty. Unless `uploads` is an array, the
- * `total` of the progress grows as it yields files.
+ * It creates missing folders, and replaces content only with `replaces`. A file that exists with
+ * equal content counts as stored, so a call can be repeated. If single files fail, it stores the
+ * others and then throws `BatchError`. Without `READ`, a file's `id` may be empty. Unless `uploads`
+ * is an array, the `total` of the progress grows as it yields files.
  */
 export async function uploadMany(
   connection: Connection,
-  uploads: Iterable<Upload> | AsyncIterable<Upload>,
+  uploads: Iterable<Entry> | AsyncIterable<Entry>,
   folder?: Ref,
   options: UploadManyOptions = {},
 ): Promise<Map<string, Written<DriveFile>>> {
   const transport = transportOf(connection).with({ signal: options.signal });
+  const { shareId, folderId } = await destinationOf(transport, folder);
+  const tally = new Tally(options);
+  const isArray = Array.isArray(uploads);
+  if (isArray) for (const entry of uploads as Entry[]) tally.total += sizeOf(entry);
+  async function* counted() {
+    for await (const entry of uploads) {
+      if (!isArray) tally.total += sizeOf(entry);
+      yield entry;
+    }
+  }
+  const batch = new Batch(transport, shareId, folderId, tally, options.chunker);
+  const { files, errors } = await batch.run(counted());
+  if (errors.size > 0) throw new BatchError(files, errors);
+  return files;
+}
+
+/** Returns the ids of a folder or share to upload into, by default that of the token. */
+export async function destinationOf(transport: Transport, folder: Ref | undefined) {
   const parent = await orDefault(transport, folder);
+  const { folderId } = split(parent);
   const shareId = await currentShare(transport, parent).catch((error) => {
     const known = typeof parent === 'object' && parent.share_id;
     if (error instanceof PermissionDeniedError && known) return known;
     throw error;
   });
-  return new Batch(transport, shareId, split(parent).folderId, options).run(uploads);
+  return { shareId, folderId };
+}
+
+/** Returns whether a file goes into a batch. */
+export function isSmall(size: number, replaces?: Upload['replaces']): boolean {
+  return size <= (replaces ? SMALL_VERSION_BYTES : SMALL_FILE_BYTES);
 }
 
 /** A source can throw anything. Only a failure that affects all files ends the call. */
-function affectsAll(error: unknown): boolean {
+export function affectsAll(error: unknown): boolean {
   const ofOneFile = [
     ConflictError,
     IntegrityError,
@@ -80,19 +122,21 @@ function affectsAll(error: unknown): boolean {
   return error instanceof ScaiDriveError && !ofOneFile.some((kind) => error instanceof kind);
 }
 
-/** Returns a key that is equal for paths which a share may treat as one. */
-function fold(path: string): string {
-  return path.normalize('NFD').toLowerCase().toUpperCase().normalize('NFD');
-}
-
-function sizeOf(entry: Upload): number {
+function sizeOf(entry: Entry): number {
   const { size, byteLength } = (entry?.content ?? {}) as { size?: number; byteLength?: number };
   return size ?? byteLength ?? 0;
 }
 
-function checkEntry({ path, attributes }: Upload): void {
-  if (path.split('/').some((name) => /^\.{0,2}$/.test(name)))
-    throw new TypeError('the path must be relative, without empty names, `.` or `..`');
+function namesOf(path: string): string[] {
+  const names = path.split('/');
+  if (!names.some((name) => /^\.{0,2}$/.test(name))) return names;
+  throw new TypeError('the path must be relative, without empty names, `.` or `..`');
+}
+
+function checkEntry({ path, attributes, replaces }: Upload): void {
+  namesOf(path);
+  if (replaces && idOfKind(replaces, 'file') && !replaces.version_id)
+    throw new TypeError('`replaces` must be a file with its `version_id`');
   // JSON would turn these into `null`, which removes the attribute.
   const isLost = (value: unknown) => typeof value === 'number' && !Number.isFinite(value);
   if (
@@ -103,81 +147,120 @@ function checkEntry({ path, attributes }: Upload): void {
     throw new TypeError('an attribute has a number that JSON cannot hold');
 }
 
-/** The state of one call of `uploadMany`. */
-class Batch {
+/** Returns the fields that a batch and a session have in common. */
+function fieldsOf({ clientModifiedAt, replaces }: Upload, source: Source) {
+  return {
+    client_modified_at: formatTime(clientModifiedAt, source),
+    executable: source.executable,
+    replace_file_id: replaces?.id,
+    base_version_id: replaces?.version_id,
+  };
+}
+
+/** Node.js sends one array much faster than a blob of many parts. */
+function joinParts(parts: BlobPart[]): Uint8Array {
+  const encoder = new TextEncoder();
+  return concat(
+    parts.map((it) => (typeof it === 'string' ? encoder.encode(it) : (it as Uint8Array))),
+  );
+}
+
+/** A small file that waits for its request. */
+interface Queued {
+  file: BatchFile;
+  checksum: string;
+}
+
+/** The state of one upload of many files. */
+export class Batch {
+  readonly #requests = new Pool(REQUESTS_MAX);
+  readonly #transport: Transport;
   readonly #tree: Tree;
   readonly #files = new Map<string, Written<DriveFile>>();
   readonly #errors = new Map<string, Error>();
   readonly #paths = new Set<string>();
   /** Paths by their folded form. */
   readonly #spellings = new Map<string, string[]>();
-  #queue = { files: [] as BatchFile[], bytes: 0, jsonLength: 0 };
-  /** The bytes of the files that are stored or have failed, and of all that are known. */
-  readonly #progress = { done: 0, total: 0 };
-  #reported = -1;
+  #queue = { files: [] as Queued[], bytes: 0, jsonLength: 0 };
 
   constructor(
-    private readonly transport: Transport,
+    transport: Transport,
     private readonly shareId: string,
     private readonly folderId: string | undefined,
-    private readonly options: UploadManyOptions,
+    private readonly tally: Tally,
+    private readonly chunker?: Chunker,
   ) {
-    this.#tree = new Tree(transport, shareId);
+    this.#transport = transport.with({ signal: this.#requests.signal });
+    this.#tree = new Tree(this.#transport, shareId);
   }
 
-  async run(uploads: Iterable<Upload> | AsyncIterable<Upload>) {
-    const isArray = Array.isArray(uploads);
-    if (isArray) for (const entry of uploads as Upload[]) this.#progress.total += sizeOf(entry);
-    for await (const entry of uploads) {
-      if (typeof entry?.path !== 'string')
-        throw new TypeError('each upload must be an object with `content` and `path`');
-      if (!isArray) this.#progress.total += sizeOf(entry);
-      await this.#take(entry);
-      const { files, bytes, jsonLength } = this.#queue;
-      const isFull = files.length >= REQUEST_FILES || bytes >= REQUEST_BYTES;
-      if (isFull || jsonLength >= REQUEST_JSON_LENGTH) await this.#flush();
+  /** Returns the stored files in the order of `uploads`, and the errors of single items. */
+  async run(uploads: AsyncIterable<Entry>) {
+    try {
+      for await (const entry of uploads) {
+        if (typeof entry?.path !== 'string')
+          throw new TypeError('each upload must be an object with `content` and `path`');
+        this.#transport.options.signal?.throwIfAborted();
+        if (entry.content === undefined && entry.path.endsWith('/'))
+          await this.#requests.add(() => this.#createFolder(entry.path));
+        else await this.#take(entry as Upload);
+        const { files, bytes, jsonLength } = this.#queue;
+        const isFull = files.length >= REQUEST_FILES || bytes >= REQUEST_BYTES;
+        if (isFull || jsonLength >= REQUEST_JSON_LENGTH) await this.#flush();
+      }
+      await this.#flush();
+      await this.#requests.finish();
+    } finally {
+      // If the iterator has thrown, the batches that were sent are still stored.
+      await this.#requests.finish().catch(() => {});
     }
-    await this.#flush();
+    this.tally.add(0);
     const files = new Map<string, Written<DriveFile>>();
     for (const path of this.#paths) {
       const file = this.#files.get(path);
       if (file) files.set(path, file);
     }
-    if (this.#errors.size > 0) throw new BatchError(files, this.#errors);
-    return files;
+    return { files, errors: this.#errors };
   }
 
-  /** Reports the finished files, and the part of the current request that was sent. */
-  readonly #report = (current?: Progress): void => {
-    const done = this.#progress.done + (current?.done ?? 0);
-    if (done <= this.#reported) return;
-    this.#reported = done;
-    this.options.onProgress?.({ done, total: this.#progress.total });
-  };
+  /** Records the failure of one item, or throws it if it affects all. */
+  #fail(path: string, error: unknown): void {
+    this.#transport.options.signal?.throwIfAborted();
+    if (affectsAll(error)) throw error;
+    this.#errors.set(path, error instanceof Error ? error : new Error(String(error)));
+  }
+
+  async #createFolder(path: string): Promise<void> {
+    try {
+      await this.#tree.ensurePath(this.folderId, namesOf(path.slice(0, -1)));
+    } catch (error) {
+      this.#fail(path, error);
+    }
+  }
 
   async #take(entry: Upload): Promise<void> {
     const { path } = entry;
-    const { signal } = this.transport.options;
-    signal?.throwIfAborted();
-    const twins = this.#spellings.get(fold(path)) ?? [];
-    if (twins.length > 0) await this.#flush();
+    const key = broadKey(path);
+    const twins = this.#spellings.get(key) ?? [];
+    if (twins.length > 0) {
+      await this.#flush();
+      await this.#requests.finish();
+    }
+    const report = this.tally.part(sizeOf(entry));
     try {
       if (this.#paths.has(path))
         throw new TypeError('the path is repeated; only its first content was used');
       this.#paths.add(path);
       checkEntry(entry);
       await this.#requireDistinct(path, twins);
-      this.#spellings.set(fold(path), [...twins, path]);
+      this.#spellings.set(key, [...twins, path]);
       const source = toSource(entry.content);
-      if (source.size <= SMALL_FILE_BYTES) return await this.#enqueue(entry, source);
-      this.#files.set(path, await this.#uploadLarge(entry, source));
+      if (isSmall(source.size, entry.replaces)) return await this.#enqueue(entry, source);
+      this.#files.set(path, await this.#uploadLarge(entry, source, ({ done }) => report(done)));
     } catch (error) {
-      signal?.throwIfAborted();
-      if (affectsAll(error)) throw error;
-      this.#errors.set(path, error instanceof Error ? error : new Error(String(error)));
+      this.#fail(path, error);
     }
-    this.#progress.done += sizeOf(entry);
-    this.#report();
+    report(Infinity);
   }
 
   /** Refuses a path that leads to a file which this call stored under another spelling. */
@@ -190,52 +273,78 @@ class Batch {
     throw localError('NAME_CONFLICT', `${cause} Rename one of them.`);
   }
 
-  async #enqueue({ path, attributes, clientModifiedAt }: Upload, source: Source): Promise<void> {
-    const client_modified_at = formatTime(clientModifiedAt);
-    const item = { path, folder_id: this.folderId, attributes, client_modified_at };
+  async #enqueue(entry: Upload, source: Source): Promise<void> {
+    const { path, attributes } = entry;
+    const item = { path, folder_id: this.folderId, attributes, ...fieldsOf(entry, source) };
     const { length } = JSON.stringify(item);
-    // The blob is a copy, so an iterator may fill the same buffer again.
-    const content = new Blob([(await source.read(0, source.size)) as BlobPart]);
-    this.#queue.files.push({ ...item, content });
+    // This is a copy, so an iterator may fill the same buffer again.
+    const content = new Uint8Array(await source.read(0, source.size));
+    const checksum = await hashPart(source, content);
+    this.#queue.files.push({ file: { ...item, content }, checksum });
     this.#queue.bytes += source.size;
     this.#queue.jsonLength += length;
   }
 
   async #flush(): Promise<void> {
     const { files, bytes } = this.#queue;
+    if (files.length === 0) return;
     this.#queue = { files: [], bytes: 0, jsonLength: 0 };
-    if (files.length > 0) await this.#send(files);
-    this.#progress.done += bytes;
-    this.#report();
+    const report = this.tally.part(bytes);
+    await this.#requests.add(async () => {
+      await this.#send(files, ({ done }) => report(done));
+      report(bytes);
+    });
   }
 
-  async #send(files: BatchFile[]): Promise<void> {
+  async #send(queued: Queued[], onProgress: (progress: Progress) => void): Promise<void> {
+    const files = queued.map(({ file }) => file);
     try {
-      const options = { onProgress: this.#report };
-      const { results, response } = await postBatch(this.transport, this.shareId, files, options);
-      for (const { client_ref, file, error } of results) {
-        const { path } = files[Number(client_ref)] as BatchFile;
-        if (error) this.#errors.set(path, errorFromResult(error, response));
-        else this.#files.set(path, file ?? { id: '' });
-      }
+      const { results, response } = await postBatch(
+        this.#transport,
+        this.shareId,
+        files,
+        { onProgress },
+        joinParts,
+      );
+      const byRef = new Map(results.map((result) => [Number(result.client_ref), result]));
+      queued.forEach((file, at) => this.#record(file, byRef.get(at), response));
     } catch (error) {
       if (!(error instanceof ValidationError)) throw error;
       // The server refuses a whole request that it cannot parse. Halving finds the cause.
       const half = files.length >> 1;
       if (half === 0) for (const { path } of files) this.#errors.set(path, error);
-      else for (const part of [files.slice(0, half), files.slice(half)]) await this.#send(part);
+      else
+        for (const part of [queued.slice(0, half), queued.slice(half)])
+          await this.#send(part, onProgress);
     }
   }
 
-  async #uploadLarge(entry: Upload, source: Source): Promise<Written<DriveFile>> {
-    const { transport, shareId: share_id } = this;
-    const parents = entry.path.split('/');
+  #record(
+    { file: { path }, checksum }: Queued,
+    result: Schemas['BatchResult'] | undefined,
+    response: Response,
+  ): void {
+    if (!result) this.#errors.set(path, new ScaiDriveError('The server gave no result for it.'));
+    else if (result.error) this.#errors.set(path, errorFromResult(result.error, response));
+    else if (result.status === 'conflict')
+      this.#errors.set(path, localError('VERSION_CONFLICT', 'The file has a newer version.'));
+    else if ((result.file?.checksum_sha256 ?? checksum) !== checksum)
+      this.#errors.set(path, new IntegrityError('The content arrived corrupt. Upload it again.'));
+    else this.#files.set(path, result.file ?? { id: '' });
+  }
+
+  async #uploadLarge(
+    entry: Upload,
+    source: Source,
+    onProgress: (progress: Progress) => void,
+  ): Promise<Written<DriveFile>> {
+    const transport = this.#transport;
+    const parents = namesOf(entry.path);
     const file_name = parents.pop() ?? '';
-    const target = { share_id, file_name, client_modified_at: formatTime(entry.clientModifiedAt) };
-    let folder_id = this.folderId;
-    for (const name of parents) folder_id = await this.#tree.ensureFolder(folder_id, name);
-    const { attributes } = entry;
-    const options = { attributes, chunker: this.options.chunker, onProgress: this.#report };
+    const target = { share_id: this.shareId, file_name, ...fieldsOf(entry, source) };
+    const options = { attributes: entry.attributes, chunker: this.chunker, onProgress };
+    if (entry.replaces) return uploadTo(transport, source, target, options);
+    const folder_id = await this.#tree.ensurePath(this.folderId, parents);
     try {
       return await uploadTo(transport, source, { ...target, folder_id }, options);
     } catch (error) {

@@ -1,6 +1,7 @@
 // The options of uploads, and their reports of progress.
 import type { Abortable, AttributePatch } from '../types.js';
 import type { Chunker } from './chunker.js';
+import type { Source } from './source.js';
 
 /** Bytes of content. `done` includes those that did not have to be transferred. */
 export interface Progress {
@@ -41,12 +42,14 @@ export interface SessionOptions extends CommitOptions {
 export interface UploadOptions extends SessionOptions {
   /** The default is that of the replaced version, or else follows from the name. */
   mimeType?: string;
-  /** When the content was last changed on this side. */
+  /** When the content was last changed. The default is the date of a `fileSource` or `File`. */
   clientModifiedAt?: Date;
 }
 
-export function formatTime(time: Date | undefined): string | undefined {
-  if (time === undefined) return undefined;
+/** Returns the given time, or else the content's own, unless that is outside the API's years. */
+export function formatTime(time: Date | undefined, { modifiedAt }: Source): string | undefined {
+  const year = modifiedAt?.getUTCFullYear() ?? NaN;
+  if (time === undefined) return year >= 0 && year <= 9999 ? modifiedAt?.toISOString() : undefined;
   if (time instanceof Date && !Number.isNaN(time.getTime())) return time.toISOString();
   throw new TypeError('`clientModifiedAt` must be a valid Date');
 }
@@ -57,4 +60,30 @@ export function reporter(total: number, { onProgress }: TransferOptions): (done:
   return (done) => {
     if (done > reported) onProgress?.({ done: (reported = done), total });
   };
+}
+
+/** The progress of many transfers as one. */
+export class Tally {
+  total = 0;
+  #done = 0;
+  #reported = -1;
+
+  constructor(private readonly options: TransferOptions) {}
+
+  add(bytes: number): void {
+    this.#done += bytes;
+    if (this.#done <= this.#reported) return;
+    this.#reported = this.#done;
+    this.options.onProgress?.({ done: this.#done, total: this.total });
+  }
+
+  /** Returns a function that receives how much of `size` bytes is done. It ignores any excess. */
+  part(size: number): (done: number) => void {
+    let counted = 0;
+    return (done) => {
+      const before = counted;
+      counted = Math.max(counted, Math.min(done, size));
+      this.add(counted - before);
+    };
+  }
 }

@@ -6,6 +6,7 @@ import {
   RateLimitedError,
   UnavailableError,
 } from '../errors.js';
+import { Pool } from '../pool.js';
 import type { SendOptions, Transport } from '../transport.js';
 import type { Schemas } from '../types.js';
 import type { BaseVersion, Frame } from './base.js';
@@ -15,7 +16,7 @@ import { changedError, type Source } from './source.js';
 
 /** Slices of a blob stay outside the page's memory. Other bodies are copied several times. */
 const BLOB_REQUEST_BYTES = 16 << 20;
-const REQUEST_BYTES = 2 << 20;
+const REQUEST_BYTES = 4 << 20;
 const REQUESTS_MAX = 4;
 const SIGNED_BLOCKS_MAX = 8192;
 /** A delta fails while the server cannot read the base version. Plain chunks do not. */
@@ -30,8 +31,7 @@ export function isRefusal(error: unknown): error is ApiError {
 const sizeOf = (frames: Frame[]) => frames.reduce((sum, { size }) => sum + size, 0);
 
 export class Sender {
-  readonly #requests = new Set<Promise<void>>();
-  readonly #failure = new AbortController();
+  readonly #requests = new Pool(REQUESTS_MAX);
   readonly #transport: Transport;
 
   /** `onBytes` receives each change in the number of bytes sent. A retry makes it negative. */
@@ -42,7 +42,7 @@ export class Sender {
     private readonly base: BaseVersion | undefined,
     private readonly onBytes: (bytes: number) => void,
   ) {
-    this.#transport = transport.with({ signal: this.#failure.signal });
+    this.#transport = transport.with({ signal: this.#requests.signal });
   }
 
   /** Starts to send the frames. It waits while too many requests are open. */
@@ -58,26 +58,18 @@ export class Sender {
       batches.at(-1)?.push(frame);
       room -= frame.size;
     }
-    for (const batch of batches) {
-      while (this.#requests.size >= REQUESTS_MAX) await Promise.race(this.#requests);
-      this.#failure.signal.throwIfAborted();
-      const request: Promise<void> = this.#send(batch)
-        .catch((error) => this.#failure.abort(error))
-        .finally(() => this.#requests.delete(request));
-      this.#requests.add(request);
-    }
-    this.#failure.signal.throwIfAborted();
+    for (const batch of batches) await this.#requests.add(() => this.#send(batch));
+    this.#requests.signal.throwIfAborted();
   }
 
   /** Waits until the server has all frames. */
-  async finish(): Promise<void> {
-    await Promise.all(this.#requests);
-    this.#failure.signal.throwIfAborted();
+  finish(): Promise<void> {
+    return this.#requests.finish();
   }
 
   /** Ends the open requests. */
   stop(): void {
-    this.#failure.abort();
+    void this.#requests.stop();
   }
 
   async #send(batch: Frame[]): Promise<void> {
@@ -86,7 +78,7 @@ export class Sender {
     const onUploadProgress = (fraction: number) => {
       const before = counted;
       counted = Math.floor(bytes * fraction);
-      if (!this.#failure.signal.aborted) this.onBytes(counted - before);
+      if (!this.#requests.signal.aborted) this.onBytes(counted - before);
     };
     const frames = await this.#sendDelta(batch, onUploadProgress).catch((error) => {
       if (isRefusal(error) || error instanceof UnavailableError) return batch;

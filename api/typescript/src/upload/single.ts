@@ -1,17 +1,17 @@
 // Uploads of one file of any size.
 import { acceptOnly } from '../options.js';
-import { inShare, orDefault, split } from '../places.js';
+import { idOfKind, inShare, orDefault, split } from '../places.js';
 import { type Connection, transportOf } from '../transport.js';
 import type { DriveFile, Ref, Written } from '../types.js';
 import { formatTime, type UploadOptions } from './options.js';
 import { uploadTo } from './session.js';
-import { type Content, toSource } from './source.js';
+import { type Content, type Source, toSource } from './source.js';
 
-function fieldsOf(options: UploadOptions) {
+function fieldsOf(source: Source, options: UploadOptions) {
   const ofSession = ['onProgress', 'beforeCommit', 'onSession', 'resume', 'chunker'] as const;
   acceptOnly(options, ...ofSession, 'attributes', 'mimeType', 'clientModifiedAt');
   const { mimeType, clientModifiedAt } = options;
-  return { mime_type: mimeType, client_modified_at: formatTime(clientModifiedAt) };
+  return { mime_type: mimeType, client_modified_at: formatTime(clientModifiedAt, source) };
 }
 
 /**
@@ -33,7 +33,12 @@ export async function upload(
   if (typeof folder === 'object' && folder && !('id' in folder || 'then' in folder))
     throw new TypeError("options come after the folder; pass `undefined` for the token's folder");
   const parent = await orDefault(transport, folder);
-  const target = { ...fieldsOf(options), folder_id: split(parent).folderId, file_name: name };
+  const target = {
+    ...fieldsOf(source, options),
+    folder_id: split(parent).folderId,
+    file_name: name,
+    executable: source.executable,
+  };
   return inShare(transport, parent, (share_id) =>
     uploadTo(transport, source, { ...target, share_id }, options),
   );
@@ -52,11 +57,12 @@ export async function update(
   const transport = transportOf(connection).with({ signal: options.signal });
   if (typeof file?.id !== 'string')
     throw new TypeError('`file` must be a file; get its current version with `file` or `find`');
+  idOfKind(file, 'file');
   if (!file.version_id)
     throw new TypeError(`the version of ${file.id} is unknown; updating it needs READ`);
   const source = toSource(content);
   const target = {
-    ...fieldsOf(options),
+    ...fieldsOf(source, options),
     file_name: file.name ?? file.id,
     replace_file_id: file.id,
     base_version_id: file.version_id,

@@ -10,7 +10,11 @@ export interface Source {
   read(offset: number, length: number): Promise<Uint8Array>;
   /** The same content. A browser sends its slices without loading them into the page's memory. */
   readonly blob?: Blob;
-  /** Starts a SHA-256 of the whole content, which the server then verifies. */
+  /** When the content was last changed. An upload stores it, unless it has `clientModifiedAt`. */
+  readonly modifiedAt?: Date;
+  /** The Unix executable bit, which `upload` and `uploadMany` store. */
+  readonly executable?: boolean;
+  /** Starts a SHA-256. It hashes the chunks, and the whole content, which the server verifies. */
   createChecksum?(): { update(bytes: Uint8Array): unknown; digest(encoding: 'hex'): string };
 }
 
@@ -33,7 +37,9 @@ function ofBlob(blob: Blob): Source {
       throw changedError(cause);
     }
   };
-  return { size: blob.size, blob, read };
+  const { lastModified } = blob as { lastModified?: number };
+  const modifiedAt = lastModified === undefined ? undefined : new Date(lastModified);
+  return { size: blob.size, blob, read, modifiedAt };
 }
 
 function ofBytes(bytes: Uint8Array): Source {
@@ -73,7 +79,15 @@ export function toSource(content: Content): Source {
     return bytes;
   };
   const createChecksum = source.createChecksum?.bind(source);
-  return { size: source.size, blob: source.blob, read, createChecksum };
+  const { size, blob, modifiedAt, executable } = source;
+  return { size, blob, read, createChecksum, modifiedAt, executable };
+}
+
+/** Returns the SHA-256 of bytes of a source. Its own function needs no copy of them. */
+export function hashPart(source: Source, bytes: Uint8Array): string | Promise<string> {
+  const hash = source.createChecksum?.();
+  hash?.update(bytes);
+  return hash?.digest('hex') ?? sha256(bytes);
 }
 
 /** Returns whether the content is that of a manifest's chunks. It sends nothing. */
@@ -86,7 +100,8 @@ export async function hasContent(
   if (chunks.reduce((sum, { size }) => sum + size, 0) !== source.size) return false;
   for (const chunk of chunks) {
     signal?.throwIfAborted();
-    if ((await sha256(await source.read(chunk.offset, chunk.size))) !== chunk.sha256) return false;
+    const bytes = await source.read(chunk.offset, chunk.size);
+    if ((await hashPart(source, bytes)) !== chunk.sha256) return false;
   }
   return true;
 }

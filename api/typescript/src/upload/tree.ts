@@ -1,14 +1,14 @@
-// Finds and creates the folders of a share for one call of `uploadMany`.
+// Finds and creates the folders of a share for one upload of many files.
 import { NameConflictError, NotFoundError, PermissionDeniedError } from '../errors.js';
-import { children } from '../listings.js';
 import { route } from '../places.js';
+import { children } from '../snapshot.js';
 import type { Transport } from '../transport.js';
 import type { Folder, Item } from '../types.js';
 
 /** A folder's id, or `undefined` for the root of the share. */
 type Parent = string | undefined;
 
-function ignoreHidden(error: unknown): undefined {
+export function ignoreHidden(error: unknown): undefined {
   if (error instanceof NotFoundError || error instanceof PermissionDeniedError) return undefined;
   throw error;
 }
@@ -16,13 +16,26 @@ function ignoreHidden(error: unknown): undefined {
 export class Tree {
   /** Ids by folder and name. */
   readonly #listings = new Map<Parent, Map<string, string>>();
+  readonly #folders = new Map<string, Promise<string>>();
 
   constructor(
     private readonly transport: Transport,
     private readonly shareId: string,
   ) {}
 
-  async ensureFolder(parent: Parent, name: string): Promise<string> {
+  /** Returns the folder at a path below `root`, and creates what is missing. Calls may overlap. */
+  async ensurePath(root: Parent, names: string[]): Promise<Parent> {
+    let parent = root;
+    for (const name of names) {
+      const key = `${parent}/${name}`;
+      const folder = this.#folders.get(key) ?? this.#ensureFolder(parent, name);
+      this.#folders.set(key, folder);
+      parent = await folder;
+    }
+    return parent;
+  }
+
+  async #ensureFolder(parent: Parent, name: string): Promise<string> {
     const listing = this.#listing(parent);
     let id = listing.get(name);
     if (id?.startsWith('fld_')) return id;
