@@ -1,16 +1,19 @@
 """Fixtures for a running node, which `SCAIDRIVE_TEST_URL` and `SCAIDRIVE_TEST_DATA_DIR` name."""
 
+import asyncio
 import os
 import secrets
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 import httpx
 import pytest
 
-from scaidrive import Client, Folder, RetryPolicy
+from scaidrive import AsyncClient, Client, Folder, RetryPolicy
 
+Call = Callable[..., Any]
 Forward = Callable[[httpx.Request], httpx.Response]
 
 
@@ -33,6 +36,12 @@ class Wire(httpx.HTTPTransport):
         response = self.intercept(request, super().handle_request)
         self.received += int(response.headers.get("content-length", 0))
         return response
+
+
+def break_off(start: bytes) -> Iterator[bytes]:
+    """Returns the body of a response whose connection is lost."""
+    yield start
+    raise httpx.ReadError("lost")
 
 
 def scaidrived(*arguments: str) -> str:
@@ -81,3 +90,16 @@ def folder(client: Client, share: str) -> Folder:
 @pytest.fixture
 def other_share(client: Client) -> str:
     return client.create_share(secrets.token_hex(8)).id
+
+
+@pytest.fixture(params=["blocking", "async"])
+def call(request: Any, client: Client, url: str, token: str) -> Iterator[Call]:
+    """Calls a client's method by its name."""
+    if request.param == "blocking":
+        yield lambda method, *args, **kwargs: getattr(client, method)(*args, **kwargs)
+        return
+    loop, other = asyncio.new_event_loop(), AsyncClient(url, token)
+    run = loop.run_until_complete
+    yield lambda method, *args, **kwargs: run(getattr(other, method)(*args, **kwargs))
+    run(other.close())
+    loop.close()

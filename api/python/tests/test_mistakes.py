@@ -1,34 +1,17 @@
 """Awkward sources, batches and arguments, with both clients."""
 
-import asyncio
 import gzip
 import io
 import subprocess
 import tarfile
 import warnings
-from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
+from conftest import Call
 
 import scaidrive
 from scaidrive import AsyncClient, BatchError, Client, Folder, NotFoundError, Upload, _batch
-
-Call = Callable[..., Any]
-
-
-@pytest.fixture(params=["blocking", "async"])
-def call(request: Any, client: Client, url: str, token: str) -> Iterator[Call]:
-    """Calls a client's method by its name."""
-    if request.param == "blocking":
-        yield lambda method, *args, **kwargs: getattr(client, method)(*args, **kwargs)
-        return
-    loop, other = asyncio.new_event_loop(), AsyncClient(url, token)
-    run = loop.run_until_complete
-    yield lambda method, *args, **kwargs: run(getattr(other, method)(*args, **kwargs))
-    run(other.close())
-    loop.close()
 
 
 def test_a_resource_of_none_gives_no_token_for_everything(call: Call, share: str) -> None:
@@ -105,13 +88,17 @@ def test_a_search_waits_for_several_files(call: Call, share: str) -> None:
 def test_errors_name_the_fix(call: Call, share: str, tmp_path: Path) -> None:
     file = call("upload", b"1", "a", share)
     for error, text, *arguments in [
-        (BatchError, "`path` must be str", "upload_many", [Upload(b"", Path("b"))], share),
+        (BatchError, "`path` must be str", "upload_many", [Upload(b"", 5)], share),
         (TypeError, "`name` must be str", "upload", b"", Path("b"), share),
         (TypeError, "`file` must be File", "update", file.id, b"2"),
         (TypeError, "`item` must be", "rename", file.id, "b"),
         (TypeError, "`item` must be", "move", file.id, share),
         (TypeError, "or its id", "read", None),
         (NotFoundError, "`find`", "read", "/a"),
+        (NotFoundError, "`find`", "read", "README"),
+        (IsADirectoryError, "`upload_folder`", "upload", tmp_path, "b", share),
+        (NotADirectoryError, "`upload`", "upload_folder", __file__, share),
+        (FileNotFoundError, "absent", "upload_folder", tmp_path / "absent", share),
         (NotFoundError, "`delete_share`", "delete", share),
         (NotFoundError, "`delete`", "purge", file),
         (scaidrive.NameConflictError, "case", "upload", b"", "A", share),
@@ -121,9 +108,39 @@ def test_errors_name_the_fix(call: Call, share: str, tmp_path: Path) -> None:
             call(*arguments)
 
 
+def test_the_wrong_kind_of_item_is_a_type_error(call: Call, folder: Folder, tmp_path: Path) -> None:
+    file = call("upload", b"1", "a", folder)
+    for text, *arguments in [
+        ("`download_folder`", "download", folder, tmp_path / "a"),
+        ("`download_folder`", "read", folder.id),
+        ("not a share", "versions", folder.share_id),
+        ("`download`", "download_folder", file, tmp_path / "a"),
+        ("not a file", "folder", file),
+        ("not a file", "upload", b"", "b", file),
+        ("not a folder", "share_members", folder),
+        ("not a user", "group", call("me").id),
+        ("`shares` lists names", "upload", b"", "b", "Projects"),
+        ("`shares` lists names", "upload_folder", tmp_path, "Projects"),
+        ("`shares` lists names", "find", "/a", "Projects"),
+        ("`shares` lists names", "share", "Projects"),
+        ("`shares` lists names", "changes", "Projects"),
+        ("`shares` lists names", "narrow", "Projects"),
+        ("`shares` lists names", "empty_trash", "Projects"),
+        ("`shares` lists names", "copy_many", [file], "Projects"),
+        ("`shares` lists names", "create_link", "Projects"),
+        ("`find` looks up a path", "move", file, "/Project"),
+        ("`groups` lists names", "share_with", folder, "Staff", "reader"),
+    ]:
+        with pytest.raises(TypeError, match=text):
+            call(*arguments)
+    assert list(tmp_path.iterdir()) == []
+
+
 def test_errors_about_identities_name_the_fix(admin: Client, url: str) -> None:
     for kind in (Client, AsyncClient):
         with pytest.raises(TypeError, match="`token` must be"):
             kind(url, None)
     with pytest.raises(NotFoundError, match="search="):
         admin.user("admin@scaidrive.local")
+    with pytest.raises(NotFoundError, match="`groups`"):
+        admin.group("Staff")

@@ -1,5 +1,7 @@
 """Streamed reads and writes, and batches."""
 
+import io
+import os
 import pickle
 import random
 import subprocess
@@ -109,6 +111,68 @@ def test_failed_files_do_not_stop_the_others(
     assert isinstance(error.errors.pop("absent"), FileNotFoundError)
     assert {path: type(cause) for path, cause in error.errors.items()} == expected
     assert client.read(error.files["good"]) == content
+
+
+def test_a_batch_takes_paths_and_empty_folders(client: Client, share: str, tmp_path: Path) -> None:
+    (tmp_path / "a/empty").mkdir(parents=True)
+    (tmp_path / "a/b").write_bytes(b"b")
+    uploads = [Upload(path, path.relative_to(tmp_path)) for path in tmp_path.rglob("*")]
+    uploads.append(Upload(b"", "c/d/", attributes={"n": 1}))
+    for _ in range(2):
+        assert list(client.upload_many(uploads, share)) == ["a/b"]
+    assert sorted(it.path for it in client.walk(share)) == ["/a", "/a/b", "/a/empty", "/c", "/c/d"]
+    assert client.find("/c/d", share).attributes == {"n": 1}
+    with pytest.raises(scaidrive.BatchError, match="`upload_folder`"):
+        client.upload_many([Upload(tmp_path / "a", "alone")], share)
+
+
+def test_files_keep_their_dates(client: Client, share: str, content: bytes, tmp_path: Path) -> None:
+    local, copy = tmp_path / "a", tmp_path / "b"
+    local.write_bytes(content)
+    os.utime(local, ns=(0, 1_577_923_200_123_456_789))
+    time = datetime(2020, 1, 2, 0, 0, 0, 123_000, timezone.utc)
+    with open(local, "rb") as stream:
+        files = [
+            client.upload(local, "path", share),
+            client.upload(stream, "stream", share),
+            client.update(client.upload(b"", "updated", share), str(local)),
+            client.upload_many([Upload(local, "batch")], share)["batch"],
+        ]
+    assert [file.client_modified_at for file in files] == [time] * 4
+    for _ in ("new", "equal"):
+        client.download(files[0], copy)
+        assert copy.stat().st_mtime_ns == 1_577_923_200_123_000_000
+        os.utime(copy)
+    given = time.replace(year=2001)
+    assert client.update(files[0], local, client_modified_at=given).client_modified_at == given
+    assert client.upload(iter([content]), "spooled", share).client_modified_at is None
+
+
+@pytest.mark.parametrize("keeps_time", [False, True])
+def test_a_file_that_changes_while_it_is_read_is_not_stored(
+    client: Client,
+    share: str,
+    content: bytes,
+    tmp_path: Path,
+    keeps_time: bool,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(_source, "CLOCK_STEP_NS", 2**63 if keeps_time else 0)
+    # The server has the old content, so that a session would not read it again.
+    client.upload(content, "old", share)
+    (local := tmp_path / "a").write_bytes(content)
+    os.utime(local, (1, 1))
+
+    class Edited(io.FileIO):
+        def read(self, size: int = -1) -> bytes:
+            if not (part := super().read(size)) and size:
+                local.write_bytes(content.upper())
+                os.utime(local, (1, 1 if keeps_time else 2))
+            return part
+
+    with Edited(local) as source, pytest.raises(scaidrive.BatchError, match="changed"):
+        client.upload_many([Upload(source, "a")], share)
+    assert [item.name for item in client.children(share)] == ["old"]
 
 
 def test_a_repeated_batch_takes_effect_once(client: Client, share: str, wire: Wire) -> None:

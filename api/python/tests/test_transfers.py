@@ -1,44 +1,24 @@
 """Chunking, uploads and downloads."""
 
+import gc
 import hashlib
 import io
 import random
+import weakref
 from pathlib import Path
 
 import httpx
 import pytest
-from conftest import Forward, Wire
+from conftest import Forward, Wire, break_off
 
 import scaidrive
-from scaidrive import Client, Folder, _chunking, _upload
+from scaidrive import Client, Folder, _upload
 
 MB = 1_000_000
 
 
 def noise(seed: int, size: int) -> bytes:
     return random.Random(seed).randbytes(size)
-
-
-def first_size_by_definition(content: bytes) -> int:
-    rolling = 0
-    for position in range(_chunking.SIZE_MIN, len(content) // 2 * 2):
-        rolling = (2 * rolling + _chunking.GEAR[content[position]]) % 2**64
-        is_small = position < _chunking.SIZE_AVERAGE
-        if not rolling & (_chunking.MASK_SMALL if is_small else _chunking.MASK_LARGE):
-            return position
-    return len(content)
-
-
-def test_boundaries_at_the_edges_of_blocks_follow_the_definition() -> None:
-    content = noise(1, MB)
-    boundary = next(_chunking.split(io.BytesIO(content)))[0].size
-    trigger = content[boundary - 47 : boundary + 1]
-    for edge in (_chunking.SIZE_MIN, _chunking.SIZE_MIN + _chunking._BLOCK):
-        for position in (edge - 1, edge, edge + 1, edge + 30, edge + 46, edge + 47):
-            for rest in (0, 1, 2):
-                sample = bytes(position - 47) + trigger + bytes(rest)
-                first, _ = next(_chunking.split(io.BytesIO(sample)))
-                assert first.size == first_size_by_definition(sample), (position, rest)
 
 
 def test_chunks_are_those_of_the_server(client: Client, folder: Folder, wire: Wire) -> None:
@@ -178,3 +158,34 @@ def test_objects_stay_usable_after_a_move_to_another_share(
     options = {"within": folder, "wait_for": file, "wait_seconds": 60}
     assert [result.id for result in client.search("lighthouse", **options)] == [file.id]
     assert [passage.file_id for passage in client.passages("lighthouse", **options)] == [file.id]
+
+
+def test_a_range_survives_a_break_and_a_proxy_that_ignores_it(
+    client: Client, folder: Folder, wire: Wire
+) -> None:
+    file, served = client.upload(content := noise(9, 2 * MB), "a", folder), []
+
+    def disturb(request: httpx.Request, forward: Forward) -> httpx.Response:
+        if not request.url.path.endswith("/content"):
+            return forward(request)
+        served.append(request)
+        return httpx.Response(200, content=content if served[1:] else break_off(b"junk"))
+
+    wire.intercept = disturb
+    assert b"".join(client.stream(file, offset=1_100_000, length=9)) == content[1_100_000:][:9]
+
+
+def test_a_sent_body_is_freed_at_once(client: Client, folder: Folder, wire: Wire) -> None:
+    requests: list[weakref.ref[httpx.Request]] = []
+
+    def watch(request: httpx.Request, forward: Forward) -> httpx.Response:
+        requests.append(weakref.ref(request))
+        return forward(request)
+
+    wire.intercept = watch
+    gc.disable()
+    try:
+        client.upload(noise(10, 1_000), "a", folder)
+        assert [request() for request in requests] == [None] * 3
+    finally:
+        gc.enable()

@@ -26,6 +26,7 @@ from ._errors import (
     VersionConflictError,
 )
 from ._feed import AsyncChangeFeed, ChangeFeed
+from ._folder_upload import UploadedFiles
 from ._http import RetryPolicy
 from ._models import (
     AdminRole,
@@ -57,6 +58,8 @@ from ._models import (
     User,
     Version,
 )
+from ._sharing import Grant, Link
+from ._transfer import Progress
 
 __all__ = [
     "AdminRole",
@@ -77,12 +80,14 @@ __all__ = [
     "File",
     "FileText",
     "Folder",
+    "Grant",
     "Group",
     "GroupMember",
     "Identity",
     "IndexBehindError",
     "IntegrityError",
     "Key",
+    "Link",
     "LockedError",
     "NameConflictError",
     "NetworkError",
@@ -92,6 +97,7 @@ __all__ = [
     "Passage",
     "Passages",
     "PermissionDeniedError",
+    "Progress",
     "QuotaExceededError",
     "RateLimitedError",
     "RetryPolicy",
@@ -109,6 +115,7 @@ __all__ = [
     "TrashEntry",
     "UnavailableError",
     "Upload",
+    "UploadedFiles",
     "User",
     "ValidationError",
     "Version",

@@ -1,6 +1,7 @@
 """The asynchronous client, whose methods also implement the blocking one."""
 
 import copy
+import errno
 import inspect
 import os
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Mapping, Sequence
@@ -13,12 +14,16 @@ from typing import Any, TypeVar
 import httpx
 
 from ._admin import AdminMethods
-from ._batch import Batch, Upload
+from ._base import Container, Item, item_route, split_container
+from ._batch import ManyUploads, Upload
 from ._bulk import BulkMethods
 from ._download import RemoteVersion
-from ._errors import NotFoundError, PermissionDeniedError, token_resource_gone
+from ._durable import sync_folders
+from ._errors import NotFoundError
 from ._feed import AsyncChangeFeed, children, snapshot
-from ._http import RetryPolicy, Session, TokenSource, read_json, route, segment, without_none
+from ._folder_download import FolderDownload
+from ._folder_upload import Exclude, FolderUpload, UploadedFiles
+from ._http import RetryPolicy, Session, TokenSource, read_json, route, without_none
 from ._models import (
     AttributeValue,
     Condition,
@@ -42,22 +47,23 @@ from ._models import (
     id_of,
     parse,
     parse_item,
+    require_id,
     require_type,
 )
+from ._remote_folders import RemoteFolders
 from ._runtime import AsyncRuntime, Runtime
 from ._shares import ShareMethods
-from ._source import Source, open_source
+from ._sharing import SharingMethods
+from ._source import Source, modification_time, open_source
 from ._tokens import ExchangedTokens
+from ._transfer import OnProgress, Transfer
 from ._upload import upload
 
-Container = Share | Folder | str
-Item = File | Folder | str
 Awaited = File | str | Iterable[File | str] | Mapping[str, File]
 _Item = TypeVar("_Item", File, Folder)
-_Result = TypeVar("_Result")
 
 
-class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
+class AsyncClient(AdminMethods, BulkMethods, ShareMethods, SharingMethods):
     """`Client` for asyncio. Tasks of one event loop may share it.
 
     `token` may also be an async function. Hashing and file transfers run in worker threads.
@@ -111,21 +117,6 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
         """Closes the connections, which clients from `act_for` and `narrow` share."""
         if self._owns_http:
             await self._session.runtime.close()
-
-    async def request(self, method: str, path: str, body: Any = None, /, **query: Any) -> Any:
-        """Calls any JSON route below `/api/v1`, with this client's token, retries and errors.
-
-        Keyword arguments are query parameters. A field that the server ignores is a warning.
-        """
-        # An empty mapping, as in `json={}`, has nothing that the server could miss.
-        query = {name: value for name, value in query.items() if value != {}}
-        for name, value in query.items():
-            if isinstance(value, Mapping):
-                raise TypeError(
-                    f"unknown argument: {name}; pass the body as the third argument, and each "
-                    "query parameter by its name"
-                )
-        return await self._session.call(method.upper(), path, body, **query)
 
     async def token(self) -> Token:
         """Returns the current token, for example to hand it to a browser."""
@@ -182,7 +173,7 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
         self, folder: Container | None = None
     ) -> AsyncGenerator[File | Folder, None]:
         """Yields the items in a folder or in the root of a share."""
-        share_id, folder_id = _split(await self._or_default(folder))
+        share_id, folder_id = split_container(await self._or_default(folder))
         async for item in children(self.request, share_id, folder_id):
             yield item
 
@@ -193,8 +184,7 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
                 yield item
 
     async def _start_walk(self, folder: Container | None) -> AsyncGenerator[File | Folder, None]:
-        folder = await self._or_default(folder)
-        return snapshot(self._session, await self._current_share(folder), _split(folder)[1])
+        return snapshot(self._session, *await self._locate(folder))
 
     async def create_folder(
         self,
@@ -205,7 +195,7 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
     ) -> Folder:
         """Creates a folder, or raises `NameConflictError`."""
         parent = await self._or_default(parent)
-        body: dict[str, Any] = {"parent_id": _split(parent)[1], "name": name}
+        body: dict[str, Any] = {"parent_id": split_container(parent)[1], "name": name}
         if attributes:
             body["attributes"] = dict(attributes)
 
@@ -217,18 +207,27 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
     async def rename(self, item: _Item, name: str) -> _Item:
         """Renames a file or folder."""
         require_type("item", item, File, Folder, fix="get it with `file`, `folder` or `find`")
-        return parse(type(item), await self.request("PATCH", _route(item), {"name": name}))
+        return parse(type(item), await self.request("PATCH", item_route(item), {"name": name}))
 
     async def move(self, item: _Item, folder: Container) -> _Item:
         """Moves a file or folder, which keeps its id."""
         require_type("item", item, File, Folder, fix="get it with `file`, `folder` or `find`")
-        share_id, folder_id = _split(await self._or_default(folder))
-        target = {"target_share_id": share_id, "target_folder_id": folder_id or "root"}
-        return parse(type(item), await self.request("POST", f"{_route(item)}/move", target))
+        target = await self._target(folder)
+        return parse(type(item), await self.request("POST", f"{item_route(item)}/move", target))
+
+    async def copy(self, item: _Item, folder: Container, *, name: str | None = None) -> _Item:
+        """Copies a file or folder on the server, and returns the copy. It replaces nothing."""
+        require_type("item", item, File, Folder, fix="get it with `file`, `folder` or `find`")
+        target = await self._target(folder) | without_none({"name": name})
+        return parse(type(item), await self.request("POST", f"{item_route(item)}/copy", target))
+
+    async def _target(self, folder: Container) -> dict[str, str | None]:
+        share_id, folder_id = split_container(await self._or_default(folder))
+        return {"target_share_id": share_id, "target_folder_id": folder_id or "root"}
 
     async def delete(self, item: Item) -> None:
         """Moves a file or folder to the trash."""
-        await self.request("DELETE", _route(item))
+        await self.request("DELETE", item_route(item))
 
     async def trash(self, share: Share | str | None = None) -> list[TrashEntry]:
         """Returns a share's deleted items, most recent first, without the contents of folders."""
@@ -269,7 +268,7 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
     ) -> dict[str, AttributeValue]:
         """Merges attributes into those of an item, and returns the result. `None` removes a key."""
         body = {"attributes": dict(attributes)}
-        merged = await self.request("PATCH", f"{_route(item)}/attributes", body)
+        merged = await self.request("PATCH", f"{item_route(item)}/attributes", body)
         return dict(merged.get("attributes", {}))
 
     async def upload(
@@ -285,12 +284,16 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
         """Creates a file from bytes, a path, a binary file or an iterable. It never replaces one.
 
         A seekable file is read from its start. Other streams are spooled to a temporary file.
+        `client_modified_at` defaults to the date of a local file.
         """
         require_type("name", name, str)
         folder = await self._or_default(folder)
-        target = {"folder_id": _split(folder)[1], "file_name": name, "mime_type": mime_type}
-        target["client_modified_at"] = format_time(client_modified_at)
+        folder_id = split_container(folder)[1]
+        target = {"folder_id": folder_id, "file_name": name, "mime_type": mime_type}
+        given_time = format_time(client_modified_at)
         async with open_source(self._session.runtime, source) as stream:
+            own_time = modification_time(source, stream)
+            target["client_modified_at"] = given_time or format_time(own_time)
             return await self._in_share(
                 folder, lambda share: upload(self._session, stream, target | share, [], attributes)
             )
@@ -304,14 +307,32 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
         counts as stored, so a call can be repeated. If single files fail, it stores the others and
         then raises `BatchError`. Without READ, a file's `id` may be empty.
         """
-        folder = await self._or_default(folder)
-        try:
-            share_id = await self._current_share(folder)
-        except PermissionDeniedError:
-            if not isinstance(folder, Folder):
-                raise
-            share_id = folder.share_id
-        return await Batch(self._session, share_id, _split(folder)[1]).run(uploads)
+        folders = RemoteFolders(self._session, *await self._locate(folder))
+        return await ManyUploads(folders).run(uploads)
+
+    async def upload_folder(
+        self,
+        local_path: str | os.PathLike[str],
+        folder: Container | None = None,
+        *,
+        overwrite: bool = True,
+        exclude: Exclude | None = None,
+        progress: OnProgress | None = None,
+    ) -> UploadedFiles:
+        """Stores the contents of a local directory in a folder or share, with their dates.
+
+        Returns the files by relative path. Unchanged files are not sent, so a call can be repeated.
+        A file that exists with other content gets a new version, or fails without `overwrite`. If
+        single items fail, it stores the others and then raises `BatchError`. Symbolic links are
+        skipped with a warning. `exclude` gets each item's `Path`, and returns true to leave it out.
+        """
+        root, transfer = Path(local_path), Transfer(progress)
+        if exclude is not None and not callable(exclude):
+            raise TypeError("`exclude` must be a function, such as `Path.is_symlink`")
+        if root.is_file():
+            raise NotADirectoryError(errno.ENOTDIR, "This is a file; use `upload`", str(root))
+        folders = RemoteFolders(self._session, *await self._locate(folder))
+        return await FolderUpload(folders, root, transfer, overwrite).run(exclude)
 
     async def update(
         self,
@@ -337,8 +358,10 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
             base = []
         target: dict[str, Any] = {"file_name": file.name, "replace_file_id": file.id}
         target["base_version_id"] = file.version_id
-        target["client_modified_at"] = format_time(client_modified_at)
+        given_time = format_time(client_modified_at)
         async with open_source(self._session.runtime, source) as stream:
+            own_time = modification_time(source, stream)
+            target["client_modified_at"] = given_time or format_time(own_time)
             return await self._in_share(
                 file, lambda share: upload(self._session, stream, target | share, base, attributes)
             )
@@ -359,17 +382,38 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
     async def download(self, file: File | str, path: str | os.PathLike[str]) -> File:
         """Replaces `path` with the current version, and fetches only the chunks that it lacks.
 
-        Returns the version that was written, to pass to `update` after an edit.
+        The file gets its `client_modified_at` as its date, if it has one. Returns the version that
+        was written, to pass to `update` after an edit.
         """
-        current = await self.file(file)
+        current, target = await self.file(file), Path(path).resolve()
+        if not target.parent.exists():
+            message = "The directory of `path` does not exist; create it first"
+            raise FileNotFoundError(errno.ENOENT, message, str(target.parent))
         remote = await self._open_version(current, current.version)
-        await remote.save(Path(path))
+        await remote.save(target, current.client_modified_at)
+        await self._session.runtime.offload(sync_folders, [str(target.parent)])
         return current
+
+    async def download_folder(
+        self,
+        folder: Container | None,
+        local_path: str | os.PathLike[str],
+        *,
+        progress: OnProgress | None = None,
+    ) -> dict[str, File]:
+        """Writes the contents of a folder or share into a local directory, with their dates.
+
+        Returns the files by relative path. It creates the directory, replaces the files that
+        differ, and deletes nothing, so a call can be repeated. If single items fail, it writes the
+        others and then raises `BatchError`.
+        """
+        download = FolderDownload(self._session, Path(local_path).resolve(), Transfer(progress))
+        return await download.run(*await self._locate(folder))
 
     async def read(self, file: File | str, *, version: int | None = None) -> bytes:
         """Returns the content of a version, by default the current one."""
         remote = await self._open_version(file, version)
-        return b"".join([content async for _, content in remote.fetch(remote.chunks)])
+        return b"".join([bytes(content) async for _, content in remote.fetch(remote.chunks)])
 
     async def stream(
         self,
@@ -385,8 +429,10 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
         remote = await self._open_version(file, version)
         end = sum(it.size for it in remote.chunks) if length is None else offset + length
         run = [it for it in remote.chunks if max(it.offset, offset) < min(it.offset + it.size, end)]
-        async for chunk, content in remote.fetch(run):
-            yield bytes(content[max(offset - chunk.offset, 0) : end - chunk.offset])
+        async for chunks, content in remote.fetch(run):
+            for chunk in chunks:
+                piece = content[chunk.offset - chunks[0].offset :][: chunk.size]
+                yield bytes(piece[max(offset - chunk.offset, 0) : end - chunk.offset])
 
     async def _open_version(self, file: File | str, version: int | None) -> RemoteVersion:
         number = (await self.file(file)).version if version is None else version
@@ -413,7 +459,7 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
         if share is None and (limit := await self._limit()).get("resource_type") == "share":
             share = limit["resource_id"]
         # A token's folder or file can move to another share, so it uses the feed of all shares.
-        share_id = None if share is None else id_of(share)
+        share_id = None if share is None else require_id(share, "share")
         feed = AsyncChangeFeed(self._session, share_id, cursor, follow, self._token_share)
         if cursor == "latest":
             await feed._fetch(wait=0)
@@ -477,7 +523,7 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
         wait_seconds: float,
     ) -> Any:
         if within is not None:
-            body["share_id"], body["folder_id"] = _split(within)
+            body["share_id"], body["folder_id"] = split_container(within)
         if isinstance(where, Mapping):
             where = [Condition(key, "eq", value) for key, value in where.items()]
         if where:
@@ -507,8 +553,9 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
         # OAuth treats an empty parameter as absent, which would mean all permissions.
         if isinstance(permissions, str) or (permissions is not None and not any(permissions)):
             raise ValueError('`permissions` must be a non-empty list, such as ["READ"]')
+        limit = None if resource == "all" else require_id(resource, "share", "folder", "file")
         limits: dict[str, object] = {
-            "resource": None if resource == "all" else f"urn:scaidrive:{id_of(resource)}",
+            "resource": limit and f"urn:scaidrive:{limit}",
             "permissions": permissions and " ".join(permissions),
         }
         client = copy.copy(self)
@@ -522,65 +569,6 @@ class AsyncClient(AdminMethods, BulkMethods, ShareMethods):
             # By the next renewal, the address may belong to someone else.
             tokens.user = (await client.request("GET", "/users/me"))["id"]
         return client
-
-    async def _limit(self) -> dict[str, Any]:
-        return (await self.request("GET", "/users/me")).get("limit") or {}
-
-    async def _live_limit(self) -> dict[str, Any]:
-        limit = await self._limit()
-        if limit.get("resource_id") and not limit.get("share_id"):
-            raise token_resource_gone(limit["resource_type"])
-        return limit
-
-    async def _token_share(self) -> str | None:
-        """Returns the id of the share that now holds the token's resource, if it has one."""
-        return (await self._live_limit()).get("share_id")
-
-    async def _or_default(self, container: Container | None) -> Container:
-        if container is not None:
-            return container
-        limit = await self._live_limit()
-        if limit.get("resource_type") == "folder":
-            return Folder(id=limit["resource_id"], share_id=limit["share_id"])
-        if limit.get("resource_type") != "share":
-            raise ValueError("name a share or folder, because the token is not limited to one")
-        return str(limit["share_id"])
-
-    async def _current_share(self, resource: Share | Item) -> str:
-        """Returns the id of the share that now holds the resource."""
-        if id_of(resource).startswith("shr_"):
-            return id_of(resource)
-        try:
-            return str((await self.request("GET", _route(id_of(resource))))["share_id"])
-        except PermissionDeniedError:
-            # Without READ, only the token's limit shows the share.
-            if share_id := await self._token_share():
-                return share_id
-            raise
-
-    async def _in_share(
-        self, resource: Share | Item, write: Callable[[dict[str, str]], Awaitable[_Result]]
-    ) -> _Result:
-        """Calls `write` with the resource's `share_id`, and again if that was out of date."""
-        if not (isinstance(resource, File | Folder) and resource.share_id):
-            return await write({"share_id": await self._current_share(resource)})
-        try:
-            return await write({"share_id": resource.share_id})
-        except NotFoundError:
-            if (share_id := await self._current_share(resource)) == resource.share_id:
-                raise
-        return await write({"share_id": share_id})
-
-
-def _split(container: Container) -> tuple[str | None, str | None]:
-    """Returns the id of a share or that of a folder, as the pair of both."""
-    identifier = id_of(container)
-    return (identifier, None) if identifier.startswith("shr_") else (None, identifier)
-
-
-def _route(item: Item) -> str:
-    kind = "files" if id_of(item).startswith("fil_") else "folders"
-    return f"/{kind}/{segment(id_of(item))}"
 
 
 def _trash_route(item: TrashEntry | Item) -> str:

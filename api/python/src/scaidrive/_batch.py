@@ -1,35 +1,31 @@
 """Uploads of many files, where small ones share a request."""
 
+import hashlib
 import json
 import os
 import secrets
-import unicodedata
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, replace
 from datetime import datetime
+from functools import partial
+from pathlib import PurePath
 from typing import IO, Any
 
-from ._chunking import Chunk, read_chunk
+from ._chunking import has_content
 from ._download import RemoteVersion
 from ._errors import (
-    BatchError,
-    ConflictError,
     IntegrityError,
-    LockedError,
     NameConflictError,
-    NotFoundError,
-    PermissionDeniedError,
-    QuotaExceededError,
-    ScaiDriveError,
     ValidationError,
     error_from_result,
     spelling_conflict,
 )
-from ._feed import children
-from ._http import Session, read_json, without_none
+from ._http import read_json, without_none
 from ._models import AttributeValue, File, format_time, parse, require_type
-from ._source import Source, open_source, read_from_start
+from ._names import check_path, parent, widest_key
+from ._remote_folders import RemoteFolders
+from ._source import Source, modification_time, open_source, read_if_small
+from ._transfer import Transfer
 from ._upload import upload
 
 SMALL_FILE_BYTES = 4 << 20
@@ -38,97 +34,76 @@ REQUEST_FILES = 250
 # The server takes 1 MiB of attributes in one request.
 REQUEST_JSON_BYTES = 512 << 10
 
-_FILE_ERRORS = (
-    ConflictError, IntegrityError, LockedError, NotFoundError, PermissionDeniedError,
-    QuotaExceededError, ValidationError,
-)
+_VERSION_CONFLICT = {
+    "code": "VERSION_CONFLICT",
+    "detail": "The file got a newer version meanwhile. The upload is kept in a conflict.",
+}
 
 
 @dataclass(frozen=True)
 class Upload:
-    """A file for `upload_many`. `path` is relative to the folder, such as `2026/plan.txt`."""
+    """An item for `upload_many`. `path` is relative to the folder, such as `2026/plan.txt`.
+
+    A local directory as `source` creates a folder without contents. So does `Upload(b"", "name/")`.
+    """
 
     source: Source
-    path: str
+    path: str | PurePath
     _: KW_ONLY
     attributes: Mapping[str, AttributeValue | None] | None = None
     client_modified_at: datetime | None = None
 
 
-class Batch:
-    """The state of one call of `upload_many`."""
+@dataclass(frozen=True)
+class Target:
+    """Where a file is stored, and with which metadata."""
 
-    def __init__(self, session: Session, share_id: str, folder_id: str | None) -> None:
-        self._session, self._share_id, self._folder_id = session, share_id, folder_id
+    path: str
+    modified_at: datetime | None
+    attributes: Mapping[str, AttributeValue | None] | None = None
+    executable: bool | None = None
+    replaces: File | None = None
+
+    def fields(self) -> dict[str, Any]:
+        """Returns what the requests of a batch and of a session have in common."""
+        return {
+            "client_modified_at": format_time(self.modified_at),
+            "executable": self.executable,
+            "replace_file_id": self.replaces and self.replaces.id,
+            "base_version_id": self.replaces and self.replaces.version_id,
+        }
+
+
+class Batch:
+    """Stores files below a folder, and records their results in `transfer`."""
+
+    def __init__(self, folders: RemoteFolders, transfer: Transfer) -> None:
+        self._session, self._folders, self._transfer = folders.session, folders, transfer
         self._queue: list[tuple[str, bytes, bytes]] = []  # Path, JSON and content.
         self._json_bytes = self._content_bytes = 0
-        self._listings: dict[str | None, dict[str, str]] = {}  # Ids by folder and name.
-        self._spellings: dict[str, list[str]] = {}  # Paths by their folded form.
-        self._files: dict[str, File] = {}
-        self._errors: dict[str, Exception] = {}
 
-    async def run(self, uploads: Iterable[Upload]) -> dict[str, File]:
-        paths: dict[str, None] = {}
-        for entry in uploads:
-            if not isinstance(entry, Upload):
-                raise TypeError(f"expected Upload(source, path), not {type(entry).__name__}")
-            twins = self._spellings.setdefault(_fold(str(entry.path)), [])
-            if twins:
-                await self._flush()
-            try:
-                require_type("path", entry.path, str, fix="convert a Path with `as_posix()`")
-                if entry.path in paths:
-                    raise ValueError("the path is repeated; only its first source was used")
-                paths[entry.path] = None
-                await self._require_distinct(entry.path, twins)
-                twins.append(entry.path)
-                await self._add(entry)
-            except Exception as error:
-                # A source can raise anything. Only a failure that affects all files ends the call.
-                if isinstance(error, ScaiDriveError) and not isinstance(error, _FILE_ERRORS):
-                    raise
-                # A traceback would keep the content of every failed file in memory.
-                self._errors[entry.path] = error.with_traceback(None)
-            if (
-                len(self._queue) >= REQUEST_FILES
-                or self._content_bytes >= REQUEST_BYTES
-                or self._json_bytes >= REQUEST_JSON_BYTES
-            ):
-                await self._flush()
-        await self._flush()
-        files = {path: self._files[path] for path in paths if path in self._files}
-        if self._errors:
-            raise BatchError(files, self._errors)
-        return files
+    @property
+    def is_full(self) -> bool:
+        return (
+            len(self._queue) >= REQUEST_FILES
+            or self._content_bytes >= REQUEST_BYTES
+            or self._json_bytes >= REQUEST_JSON_BYTES
+        )
 
-    async def _require_distinct(self, path: str, twins: list[str]) -> None:
-        """Refuses a path that leads to a file which this call stored under another spelling."""
-        stored = {self._files[twin].id: twin for twin in twins if twin in self._files}
-        if stored and (found := await self._look_up(self._folder_id, path)) and found in stored:
-            raise spelling_conflict(stored[found])
-
-    async def _add(self, entry: Upload) -> None:
-        # JSON would escape a name that is not Unicode, and the server would reject all files.
-        if {b"", b".", b".."} & set(entry.path.encode().split(b"/")):
-            raise ValueError("the path must be relative, without empty names, `.` or `..`")
-        async with open_source(self._session.runtime, entry.source) as stream:
-            content = await self._session.runtime.offload(_read_if_small, stream)
-            if content is None:
-                self._files[entry.path] = await self._upload_large(entry, stream)
-                return
-        item = {
+    def add_small(self, target: Target, content: bytes) -> None:
+        """Queues a file for the next `flush`."""
+        item = target.fields() | {
             "client_ref": str(len(self._queue)),
-            "folder_id": self._folder_id,
-            "path": entry.path,
-            "attributes": dict(entry.attributes) if entry.attributes else None,
-            "client_modified_at": format_time(entry.client_modified_at),
+            "folder_id": self._folders.folder_id,
+            "path": target.path,
+            "attributes": dict(target.attributes) if target.attributes else None,
         }
         encoded = json.dumps(without_none(item), allow_nan=False).encode()
-        self._queue.append((entry.path, encoded, content))
+        self._queue.append((target.path, encoded, content))
         self._json_bytes += len(encoded)
         self._content_bytes += len(content)
 
-    async def _flush(self) -> None:
+    async def flush(self) -> None:
         if not self._queue:
             return
         pending = [dict(enumerate(self._queue))]
@@ -144,8 +119,7 @@ class Batch:
                     pending += [dict(rows[half:]), dict(rows[:half])]
                 else:
                     [(path, _, _)] = entries.values()
-                    # The request's content must not stay in memory through a traceback.
-                    self._errors[path] = error.with_traceback(None)
+                    self._transfer.fail(path, error)
 
     async def _send(self, entries: dict[int, tuple[str, bytes, bytes]]) -> None:
         """Sends entries of the queue, whose keys are their `client_ref`."""
@@ -155,90 +129,126 @@ class Batch:
         for name, value in fields:
             head = f'--{boundary}\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n'
             parts += [head.encode(), value, b"\r\n"]
+        checksums = await self._session.runtime.offload(
+            lambda: {ref: hashlib.sha256(entry[2]).hexdigest() for ref, entry in entries.items()}
+        )
         response = await self._session.send(
             "POST",
             "/files/batch",
             body=b"".join([*parts, f"--{boundary}--\r\n".encode()]),
-            query={"share_id": self._share_id},
+            query={"share_id": self._folders.share_id},
             headers={"Content-Type": f"multipart/form-data; boundary={boundary}"},
         )
-        for result in read_json(response)["results"]:
-            path = entries[int(result["client_ref"])][0]
-            if result["status"] in ("created", "replaced"):
-                # A caller without READ gets no file.
-                self._files[path] = parse(File, result.get("file") or {"id": ""})
+        results = {int(it["client_ref"]): it for it in read_json(response)["results"]}
+        for ref, (path, _, _) in entries.items():
+            result = results[ref]
+            # A caller without READ gets no file.
+            file = parse(File, result.get("file") or {"id": ""})
+            if result["status"] not in ("created", "replaced"):
+                error = result.get("error") or _VERSION_CONFLICT | {"conflict": result["conflict"]}
+                self._transfer.fail(path, error_from_result(error, response))
+            elif file.checksum_sha256 not in (None, checksums[ref]):
+                message = f"{file.id} arrived corrupt. Delete or update it."
+                self._transfer.fail(path, IntegrityError(message))
             else:
-                self._errors[path] = error_from_result(result["error"], response)
+                self._transfer.succeed(path, file)
 
-    async def _upload_large(self, entry: Upload, stream: IO[bytes]) -> File:
-        *parents, name = entry.path.split("/")
-        folder_id = self._folder_id
-        for parent in parents:
-            folder_id = await self._ensure_folder(folder_id, parent)
-        target: dict[str, Any] = {"share_id": self._share_id, "file_name": name}
-        target["client_modified_at"] = format_time(entry.client_modified_at)
+    async def send_large(
+        self, target: Target, stream: IO[bytes], base: RemoteVersion | None = None
+    ) -> None:
+        """Uploads a file in a session. `base` is the version that `target` replaces."""
+        session, name = self._session, target.path.rpartition("/")[2]
+        folder_id = None if base else await self._folders.ensure(parent(target.path))
+        place = {"share_id": self._folders.share_id, "folder_id": folder_id, "file_name": name}
+        request, chunks = place | target.fields(), base.chunks if base else []
+        on_sent = partial(self._transfer.advance, target.path)
         try:
-            new = target | {"folder_id": folder_id}
-            return await upload(self._session, stream, new, [], entry.attributes)
+            file = await upload(session, stream, request, chunks, target.attributes, on_sent)
         except NameConflictError:
-            if not (file_id := await self._conflicting(folder_id, name)).startswith("fil_"):
+            file_id = "" if base else await self._folders.conflicting(folder_id, name)
+            if not file_id.startswith("fil_"):
                 raise
-            current = parse(File, await self._session.call("GET", f"/files/{file_id}"))
-            base = await RemoteVersion.open(self._session, file_id, current.version)
-            if not await self._session.runtime.offload(_has_content, stream, base.chunks):
+            current = parse(File, await session.call("GET", f"/files/{file_id}"))
+            base = await RemoteVersion.open(session, file_id, current.version)
+            if not await session.runtime.offload(has_content, stream, base.chunks):
                 raise
-        # As in a batch, equal content only updates the time and the attributes.
-        target |= {"replace_file_id": file_id, "base_version_id": current.version_id}
-        return await upload(self._session, stream, target, base.chunks, entry.attributes)
-
-    async def _ensure_folder(self, parent_id: str | None, name: str) -> str:
-        folder_id = self._listings.setdefault(parent_id, {}).get(name, "")
-        if not folder_id.startswith("fld_"):
-            body = {"share_id": self._share_id, "parent_id": parent_id, "name": name}
-            try:
-                folder_id = (await self._session.call("POST", "/folders", body))["id"]
-            except NameConflictError:
-                if not (folder_id := await self._conflicting(parent_id, name)).startswith("fld_"):
-                    raise
-            self._listings[parent_id][name] = folder_id
-        return folder_id
-
-    async def _conflicting(self, folder_id: str | None, name: str) -> str:
-        """Returns the id of the item that has taken a name, or "" if that is not certain."""
-        listing = self._listings.setdefault(folder_id, {})
-        if name not in listing:
-            with suppress(PermissionDeniedError):
-                async for item in children(self._session.call, self._share_id, folder_id):
-                    listing[item.name] = item.id
-        if name in listing:
-            return listing[name]
-        # The share's name policy decides which other spellings are the same name.
-        found = await self._look_up(folder_id, name)
-        return found if found in listing.values() else ""
-
-    async def _look_up(self, folder_id: str | None, relative: str) -> str:
-        """Returns the id of the item at a path below a folder, or "" if none is visible."""
-        with suppress(NotFoundError, PermissionDeniedError):
-            folder = await self._session.call("GET", f"/folders/{folder_id}") if folder_id else {}
-            path = f"{folder.get('path', '').rstrip('/')}/{relative}"
-            found = await self._session.call("GET", f"/shares/{self._share_id}/items", path=path)
-            return str(found["id"])
-        return ""
+            # As in a batch, equal content only updates the time and the attributes.
+            await self.send_large(replace(target, replaces=current), stream, base)
+        else:
+            self._transfer.succeed(target.path, file)
 
 
-def _fold(path: str) -> str:
-    """Returns a key that is equal for paths which a share may treat as one."""
-    return unicodedata.normalize("NFD", unicodedata.normalize("NFD", path).upper().casefold())
+class ManyUploads:
+    """The state of one call of `upload_many`."""
 
+    def __init__(self, folders: RemoteFolders) -> None:
+        self._runtime, self._folders, self._transfer = folders.session.runtime, folders, Transfer()
+        self._batch = Batch(folders, self._transfer)
+        self._paths: dict[str, None] = {}
+        self._spellings: dict[str, list[str]] = {}  # Paths by their folded form.
+        self._filled: list[str] = []  # The paths of local directories that are not empty.
 
-def _has_content(stream: IO[bytes], chunks: list[Chunk]) -> bool:
-    has_size = stream.seek(0, os.SEEK_END) == sum(chunk.size for chunk in chunks)
-    return has_size and all(read_chunk(stream, chunk) is not None for chunk in chunks)
+    async def run(self, uploads: Iterable[Upload]) -> dict[str, File]:
+        for entry in uploads:
+            if not isinstance(entry, Upload):
+                raise TypeError(f"expected Upload(source, path), not {type(entry).__name__}")
+            path = entry.path.as_posix() if isinstance(entry.path, PurePath) else str(entry.path)
+            twins = self._spellings.setdefault(widest_key(path), [])
+            if twins:
+                await self._batch.flush()
+            with self._transfer.item(path):
+                require_type("path", entry.path, str, PurePath)
+                if path in self._paths:
+                    raise ValueError("the path is repeated; only its first source was used")
+                self._paths[path] = None
+                await self._require_distinct(path, twins)
+                twins.append(path)
+                await self._add(path, entry)
+            if self._batch.is_full:
+                await self._batch.flush()
+        await self._batch.flush()
+        self._report_missing_contents()
+        return self._transfer.finish(self._paths)
 
+    async def _require_distinct(self, path: str, twins: list[str]) -> None:
+        """Refuses a path that leads to a file which this call stored under another spelling."""
+        files, folders = self._transfer.files, self._folders
+        stored = {files[twin].id: twin for twin in twins if twin in files}
+        if stored and (found := await folders.look_up(folders.folder_id, path)) and found in stored:
+            raise spelling_conflict(stored[found])
 
-def _read_if_small(stream: IO[bytes]) -> bytes | None:
-    content = b""
-    with read_from_start(stream):
-        while more := stream.read(SMALL_FILE_BYTES + 1 - len(content)):
-            content += more
-    return content if len(content) <= SMALL_FILE_BYTES else None
+    async def _add(self, path: str, entry: Upload) -> None:
+        if path.endswith("/") and entry.source == b"":
+            return await self._add_folder(path, entry)
+        if isinstance(entry.source, str | os.PathLike) and os.path.isdir(entry.source):
+            if await self._runtime.offload(os.listdir, entry.source):
+                self._filled.append(path)
+            return await self._add_folder(path, entry)
+        check_path(path)
+        async with open_source(self._runtime, entry.source) as stream:
+            modified_at = entry.client_modified_at or modification_time(entry.source, stream)
+            target = Target(path, modified_at, entry.attributes)
+            content = await self._runtime.offload(read_if_small, stream, SMALL_FILE_BYTES)
+            if content is None:
+                await self._batch.send_large(target, stream)
+            else:
+                self._batch.add_small(target, content)
+
+    async def _add_folder(self, path: str, entry: Upload) -> None:
+        check_path(path := path.removesuffix("/"))
+        folder_id = await self._folders.ensure(path)
+        if entry.attributes:
+            body = {"attributes": dict(entry.attributes)}
+            await self._folders.session.call("PATCH", f"/folders/{folder_id}/attributes", body)
+
+    def _report_missing_contents(self) -> None:
+        """Fails the directories whose caller probably expects their contents to be uploaded."""
+        above: set[str] = set()
+        for path in self._paths if self._filled else ():
+            path = path.removesuffix("/")
+            while path := parent(path):
+                above.add(path)
+        for path in self._filled:
+            if path.removesuffix("/") not in above and path not in self._transfer.errors:
+                message = "the directory's contents were not uploaded; use `upload_folder`"
+                self._transfer.fail(path, IsADirectoryError(message))

@@ -6,7 +6,7 @@ from typing import Any, Literal
 
 from ._errors import ScaiDriveError
 from ._http import Session, route
-from ._models import File, Folder, Share, TrashEntry, id_of, parse
+from ._models import File, Folder, Share, TrashEntry, id_of, parse, require_id
 
 OnConflict = Literal["fail", "keep_both", "replace"]
 _Items = Iterable[File | Folder | TrashEntry | str]
@@ -37,13 +37,13 @@ class BulkMethods:
         self, items: _Items, to: Folder | Share | str, *, on_conflict: OnConflict = "fail"
     ) -> list[BulkResult]:
         """Moves files and folders. Each succeeds or fails on its own."""
-        return await self._bulk("move", items, to=id_of(to), on_conflict=on_conflict)
+        return await self._bulk("move", items, to=_destination(to), on_conflict=on_conflict)
 
     async def copy_many(
         self, items: _Items, to: Folder | Share | str, *, on_conflict: OnConflict = "fail"
     ) -> list[BulkResult]:
         """Copies files and folders on the server. Each succeeds or fails on its own."""
-        return await self._bulk("copy", items, to=id_of(to), on_conflict=on_conflict)
+        return await self._bulk("copy", items, to=_destination(to), on_conflict=on_conflict)
 
     async def delete_many(self, items: _Items) -> list[BulkResult]:
         """Moves files and folders to the trash. Each succeeds or fails on its own."""
@@ -55,7 +55,8 @@ class BulkMethods:
 
     async def empty_trash(self, share: Share | str) -> list[BulkResult]:
         """Permanently deletes all items in a share's trash that the caller may delete."""
-        preview = await self._session.call("GET", "/trash/empty", share_id=id_of(share))
+        share_id = require_id(share, "share")
+        preview = await self._session.call("GET", "/trash/empty", share_id=share_id)
         body = {name: preview[name] for name in ("share_ids", "unchanged_since")}
         results: dict[str, BulkResult] = {}
         while True:
@@ -90,3 +91,7 @@ class BulkMethods:
                 f"{operation['total']} items; repeat the call for the others"
             )
         return [parse(BulkResult, row) for row in rows]
+
+
+def _destination(to: Folder | Share | str) -> str:
+    return require_id(to, "share", "folder")

@@ -8,7 +8,8 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 
 import httpx
 
-from ._async_client import AsyncClient, Container, Item
+from ._async_client import AsyncClient
+from ._base import Container, Item
 from ._feed import ChangeFeed
 from ._http import RetryPolicy
 from ._models import File, Folder, Share, User, id_of
@@ -163,6 +164,10 @@ class Client:
         """Moves a file or folder, which keeps its id."""
         return run(lambda: self._inner.move(item, folder))
 
+    def copy(self, item: _Item, folder: Container, *, name: str | None = None) -> _Item:
+        """Copies a file or folder on the server, and returns the copy. It replaces nothing."""
+        return run(lambda: self._inner.copy(item, folder, name=name))
+
     def changes(
         self, share: Share | str | None = None, *, cursor: str | None = None, follow: bool = False
     ) -> ChangeFeed:
@@ -179,6 +184,8 @@ class Client:
 
     close = _blocking(AsyncClient.close)
     request = _blocking(AsyncClient.request)
+    request_raw = _blocking(AsyncClient.request_raw)
+    request_stream = _iterating(AsyncClient.request_stream)
     token = _blocking(AsyncClient.token)
     file = _blocking(AsyncClient.file)
     folder = _blocking(AsyncClient.folder)
@@ -200,10 +207,12 @@ class Client:
     set_attributes = _blocking(AsyncClient.set_attributes)
     upload = _blocking(AsyncClient.upload)
     upload_many = _blocking(AsyncClient.upload_many)
+    upload_folder = _blocking(AsyncClient.upload_folder)
     update = _blocking(AsyncClient.update)
     open_uploads = _blocking(AsyncClient.open_uploads)
     cancel_upload = _blocking(AsyncClient.cancel_upload)
     download = _blocking(AsyncClient.download)
+    download_folder = _blocking(AsyncClient.download_folder)
     read = _blocking(AsyncClient.read)
     stream = _iterating(AsyncClient.stream)
     text = _blocking(AsyncClient.text)
@@ -221,6 +230,11 @@ class Client:
     add_share_member = _blocking(AsyncClient.add_share_member)
     update_share_member = _blocking(AsyncClient.update_share_member)
     remove_share_member = _blocking(AsyncClient.remove_share_member)
+    share_with = _blocking(AsyncClient.share_with)
+    unshare = _blocking(AsyncClient.unshare)
+    create_link = _blocking(AsyncClient.create_link)
+    links = _blocking(AsyncClient.links)
+    revoke_link = _blocking(AsyncClient.revoke_link)
 
     me = _blocking(AsyncClient.me)
     tenants = _blocking(AsyncClient.tenants)

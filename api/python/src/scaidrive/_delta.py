@@ -11,9 +11,9 @@ from functools import cache
 import numpy as np
 from numpy.typing import NDArray
 
+from ._chunking import DELTA_BLOCK as BLOCK
 from ._chunking import SIZE_MAX
 
-BLOCK = 2048
 MULTIPLIER = 0x9E37_79B1
 _FILTER_BITS = 22
 

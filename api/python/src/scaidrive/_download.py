@@ -1,20 +1,60 @@
 """Verified downloads that reuse the chunks of a local file."""
 
-import errno
 import hashlib
-import os
-import secrets
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from dataclasses import dataclass
+from datetime import datetime
 from pathlib import Path
 from typing import IO
 
-from ._chunking import Chunk, read_chunk, split
+import httpx
+
+from ._chunking import Chunk, has_content, read_chunk, split
+from ._disk import LocalFile
+from ._durable import SyncGroup
 from ._errors import IntegrityError
 from ._http import Session, route
-from ._permissions import copy_permissions
+from ._runtime import Runtime
 
 RANGE_BYTES = 16 << 20
+
+OnBytes = Callable[[int], Awaitable[None]]
+"""Is called with the size of each transferred part of a file."""
+
+
+class Buffer:
+    """Memory that many responses reuse. New memory for each would cost more than its hashing."""
+
+    def __init__(self, runtime: Runtime, size: int) -> None:
+        self._runtime, self.memory, self.filled = runtime, bytearray(size), 0
+
+    async def fill(self, response: httpx.Response, size: int, skip: int = 0) -> None:
+        """Reads at most `size` bytes of a body, after its first `skip` bytes."""
+        self.filled, view = 0, memoryview(self.memory)
+        async for part in self._runtime.body(response):
+            rest = memoryview(part)[skip:]
+            skip = max(skip - len(part), 0)
+            count = min(len(rest), size - self.filled)
+            view[self.filled : self.filled + count] = rest[:count]
+            self.filled += count
+            if count < len(rest):
+                return
+
+
+def parse_chunks(listed: list[dict[str, int | str]]) -> list[Chunk]:
+    return [Chunk(int(it["offset"]), int(it["size"]), str(it["sha256"])) for it in listed]
+
+
+def verify(file_id: str, chunks: list[Chunk], content: memoryview) -> None:
+    """Checks that adjacent chunks make up `content`."""
+    start = 0
+    for chunk in chunks:
+        if hashlib.sha256(content[start : start + chunk.size]).hexdigest() != chunk.sha256:
+            message = f"The bytes of {file_id} at offset {chunk.offset} arrived corrupt."
+            raise IntegrityError(message)
+        start += chunk.size
+    if start != len(content):
+        raise IntegrityError(f"{file_id} arrived with bytes that belong to none of its chunks.")
 
 
 @dataclass(frozen=True)
@@ -30,63 +70,64 @@ class RemoteVersion:
     @classmethod
     async def open(cls, session: Session, file_id: str, version: int) -> "RemoteVersion":
         manifest = await session.call("GET", route("/files/{}/manifest", file_id), version=version)
-        chunks = [Chunk(it["offset"], it["size"], it["sha256"]) for it in manifest["chunks"]]
+        chunks = parse_chunks(manifest["chunks"])
         return cls(session, file_id, version, manifest["version_id"], chunks)
 
-    async def fetch(self, chunks: list[Chunk]) -> AsyncIterator[tuple[Chunk, memoryview]]:
-        """Yields verified chunks. Adjacent ones share a request."""
-        for run in _adjacent_runs(chunks):
-            start, end = run[0].offset, run[-1].offset + run[-1].size
-            response = await self.session.send(
-                "GET",
-                route("/files/{}/content", self.file_id),
-                query={"version": self.version},
-                headers={"Range": f"bytes={start}-{end - 1}"},
-            )
+    async def fetch(self, chunks: list[Chunk]) -> AsyncIterator[tuple[list[Chunk], memoryview]]:
+        """Yields adjacent chunks and their verified content, which the next request overwrites."""
+        runs, runtime = list(_adjacent_runs(chunks)), self.session.runtime
+        buffer = Buffer(runtime, max((sum(it.size for it in run) for run in runs), default=0))
+        for run in runs:
+            await self._receive(run[0].offset, run[-1].offset + run[-1].size, buffer)
+            content = memoryview(buffer.memory)[: buffer.filled]
+            await runtime.offload(verify, self.file_id, run, content)
+            yield run, content
+
+    async def _receive(self, start: int, end: int, buffer: Buffer) -> None:
+        async def receive(response: httpx.Response) -> None:
             # A proxy may ignore the range.
-            body, first = memoryview(response.content), start if response.status_code == 206 else 0
-            parts = [(chunk, body[chunk.offset - first :][: chunk.size]) for chunk in run]
-            await self.session.runtime.offload(self._verify, parts)
-            for part in parts:
-                yield part
+            await buffer.fill(response, end - start, 0 if response.status_code == 206 else start)
 
-    def _verify(self, parts: list[tuple[Chunk, memoryview]]) -> None:
-        for chunk, content in parts:
-            if hashlib.sha256(content).hexdigest() != chunk.sha256:
-                raise IntegrityError(
-                    f"The bytes of {self.file_id} at offset {chunk.offset} arrived corrupt."
-                )
+        await self.session.send(
+            "GET",
+            route("/files/{}/content", self.file_id),
+            query={"version": self.version},
+            headers={"Range": f"bytes={start}-{end - 1}"},
+            receive=receive,
+        )
 
-    async def save(self, path: Path) -> None:
-        """Replaces `path` atomically, unless another program writes to it meanwhile."""
-        path, offload = path.resolve(), self.session.runtime.offload
-        before = _identity(path)
-        if not path.parent.exists():
-            message = "The directory of `path` does not exist; create it first"
-            raise FileNotFoundError(errno.ENOENT, message, str(path.parent))
-        if before and not path.is_file():
-            raise ValueError(f"{path} is not a regular file")
-        mode = 0o600 if before else 0o666
-        partial = path.with_name(f".scaidrive-{secrets.token_hex(8)}.part")
+    async def save(
+        self,
+        path: Path,
+        modified_at: datetime | None = None,
+        executable: bool | None = None,
+        on_received: OnBytes | None = None,
+    ) -> None:
+        """Replaces a file atomically, unless another program writes to it meanwhile."""
+        local, offload = LocalFile(str(path), modified_at, executable), self.session.runtime.offload
+        has_size = local.has_size(sum(chunk.size for chunk in self.chunks))
+        if has_size and await offload(self._is_content_of, local.path):
+            return await offload(local.keep)
         try:
-            with open(partial, "xb", opener=lambda name, flags: os.open(name, flags, mode)) as out:
+            with local.create_part() as out:
                 missing = self.chunks
-                if before:
-                    missing = await offload(self._copy_local_chunks, path, out)
-                async for chunk, content in self.fetch(missing):
-                    out.seek(chunk.offset)
+                if local.before:
+                    missing = await offload(self._copy_local_chunks, local.path, out)
+                async for run, content in self.fetch(missing):
+                    out.seek(run[0].offset)
                     await offload(out.write, content)
-                out.flush()
-                if before and _identity(path) == before:
-                    await offload(copy_permissions, path, out.fileno())
-                await offload(os.fsync, out.fileno())
-            if _identity(path) != before:
-                raise IntegrityError(f"{path} changed during the download, and was not replaced.")
-            partial.replace(path)
+                    if on_received:
+                        await on_received(len(content))
+                await offload(local.close_part, out, SyncGroup(1))
+            local.commit()
         finally:
-            partial.unlink(missing_ok=True)
+            local.discard()
 
-    def _copy_local_chunks(self, path: Path, out: IO[bytes]) -> list[Chunk]:
+    def _is_content_of(self, path: str) -> bool:
+        with open(path, "rb") as local:
+            return has_content(local, self.chunks)
+
+    def _copy_local_chunks(self, path: str, out: IO[bytes]) -> list[Chunk]:
         """Copies the chunks that the local file has, and returns the others."""
         missing = []
         with open(path, "rb") as local:
@@ -99,14 +140,6 @@ class RemoteVersion:
                     out.seek(chunk.offset)
                     out.write(content)
         return missing
-
-
-def _identity(path: Path) -> tuple[int, int, int] | None:
-    try:
-        status = path.stat()
-    except FileNotFoundError:
-        return None
-    return status.st_ino, status.st_size, status.st_mtime_ns
 
 
 def _adjacent_runs(chunks: list[Chunk]) -> Iterator[list[Chunk]]:

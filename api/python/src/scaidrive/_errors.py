@@ -23,7 +23,7 @@ class IntegrityError(ScaiDriveError):
 
 
 class BatchError(ScaiDriveError):
-    """`upload_many` stored `files`, but not those in `errors`. The keys of both are paths."""
+    """A call stored `files`, but not the items in `errors`. The keys of both are paths."""
 
     def __init__(self, files: dict[str, File], errors: dict[str, Exception]) -> None:
         super().__init__(files, errors)
@@ -152,9 +152,11 @@ _STATUS_BY_CODE = {
 }
 # Advice for common mistakes: the error's code, a pattern for the request's path, and the text.
 _HINTS = [
-    ("NOT_FOUND", r"/(files?|folders?)/[^/]*(%2F|\.)", "Pass an id; `find` looks up a path."),
-    ("NOT_FOUND", r"/users/[^/]*%40", "Pass an id; `users(search=...)` looks up an address."),
     ("NOT_FOUND", r"/folders?/shr_", "A share has its own methods, such as `delete_share`."),
+    ("NOT_FOUND", r"/(files?|folders?)/(?!fil_|fld_|root|batch)", "Pass an id; `find` gets one."),
+    ("NOT_FOUND", r"/users/(?!usr_|me\b)", "Pass an id; `users(search=...)` looks up an address."),
+    ("NOT_FOUND", r"/groups/(?!grp_)", "Pass an id; `groups` lists names."),
+    ("NOT_FOUND", r"/tenants/(?!tnt_)", "Pass an id; `tenants` lists names."),
     ("NOT_FOUND", r"/trash/(file|folder)/", "It must be in the trash, where `delete` puts it."),
     ("NAME_CONFLICT", r"/(files|folders|uploads)", "By default, names in a share ignore case."),
 ]
@@ -205,19 +207,33 @@ def error_from_result(details: dict[str, Any], response: httpx.Response) -> ApiE
     return error
 
 
-def spelling_conflict(other: str) -> NameConflictError:
+def spelling_conflict(other: str) -> ApiError:
     """Returns the error for a path of a batch that names the same file as an earlier one."""
     message = f"The path differs from {other!r} only in case or Unicode form. Rename one of them."
-    error = NameConflictError(f"{message} (NAME_CONFLICT)")
-    error.status, error.code, error.details = 409, "NAME_CONFLICT", {"code": "NAME_CONFLICT"}
-    return error
+    return name_conflict(message)
 
 
-def token_resource_gone(resource_type: str) -> NotFoundError:
+def name_conflict(message: str) -> ApiError:
+    return _own_error("NAME_CONFLICT", message)
+
+
+def hidden_parent(item_id: str) -> ApiError:
+    """Returns the error for an item of a tree whose folder is not readable."""
+    message = f"It is in a folder that you may not read. Download {item_id} by itself."
+    return _own_error("PERMISSION_DENIED", message)
+
+
+def token_resource_gone(resource_type: str) -> ApiError:
     """Returns the error for a token whose share, folder or file is out of reach."""
     message = f"The token's {resource_type} is gone: it was deleted, or the user lost access to it."
-    error = NotFoundError(f"{message} (NOT_FOUND)")
-    error.status, error.code, error.details = 404, "NOT_FOUND", {"code": "NOT_FOUND"}
+    return _own_error("NOT_FOUND", message)
+
+
+def _own_error(code: str, message: str) -> ApiError:
+    """Returns an error that the client has found, in the form of the server's."""
+    status = _STATUS_BY_CODE[code]
+    error = _BY_CODE.get(code, _BY_STATUS[status])(f"{message} ({code})")
+    error.status, error.code, error.details = status, code, {"code": code}
     return error
 
 

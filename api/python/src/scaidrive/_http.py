@@ -2,6 +2,7 @@
 
 import json
 import random
+import re
 import secrets
 import ssl
 import warnings
@@ -22,7 +23,7 @@ from ._errors import (
     UnavailableError,
     error_from_response,
 )
-from ._models import Identified, Model, Token, id_of, parse
+from ._models import Identified, Model, Token, id_of, kind_of, parse, require_id
 from ._runtime import Runtime
 
 TokenSource = Callable[[str | None], Awaitable[Token]]
@@ -30,6 +31,11 @@ TokenSource = Callable[[str | None], Awaitable[Token]]
 
 JsonCall = Callable[..., Awaitable[Any]]
 """`Session.call`, or a client's `request`."""
+
+Receive = Callable[[httpx.Response], Awaitable[None]]
+"""Reads the body of a successful response. If that breaks off, the request is repeated."""
+
+_TYPED_PLACE = re.compile(r"(?:/(file|folder|share|user|group|tenant|link)s?)?/\{\}")
 
 
 @dataclass(frozen=True)
@@ -67,8 +73,13 @@ def segment(identifier: str) -> str:
 
 
 def route(template: str, *resources: Identified | str) -> str:
-    """Fills each `{}` of a path with an escaped id."""
-    return template.format(*(segment(id_of(resource)) for resource in resources))
+    """Fills each `{}` of a path with an escaped id, whose kind must fit the name before it."""
+    identifiers = [id_of(resource) for resource in resources]
+    for kind, identifier in zip(_TYPED_PLACE.findall(template), identifiers, strict=True):
+        # For other text than a share's name, the server's `NotFoundError` gets a hint.
+        if kind == "share" or (kind and kind_of(identifier)):
+            require_id(identifier, kind)
+    return template.format(*map(segment, identifiers))
 
 
 def without_none(values: Mapping[str, Any]) -> dict[str, Any]:
@@ -111,15 +122,16 @@ class Session:
         wait: float = 0,
         stream: bool = False,
         is_long_poll: bool = False,
+        receive: Receive | None = None,
     ) -> httpx.Response:
         """Sends bytes or JSON until the request succeeds or the retry policy gives up.
 
         All attempts of a POST share an idempotency key, unless it `is_repeatable` by nature.
         `wait` extends the timeout by the seconds for which the server may hold the request.
         """
-        headers = dict(headers or {})
+        headers = httpx.Headers(headers)
         if method == "POST" and not is_repeatable:
-            headers["Idempotency-Key"] = secrets.token_hex(16)
+            headers.setdefault("Idempotency-Key", secrets.token_hex(16))
         if isinstance(body, bytes):
             headers.setdefault("Content-Type", "application/octet-stream")
         elif body is not None:
@@ -137,7 +149,7 @@ class Session:
         token, may_renew = await self._token(None), True
         while True:
             try:
-                return await self._attempt(request, token, stream, is_long_poll)
+                return await self._attempt(request, token, stream, is_long_poll, receive)
             except AuthenticationError:
                 if not may_renew or (renewed := await self._token(token)) == token:
                     raise
@@ -156,7 +168,12 @@ class Session:
         return (await self.tokens(rejected)).access_token if self.tokens else None
 
     async def _attempt(
-        self, request: httpx.Request, token: str | None, stream: bool, is_long_poll: bool
+        self,
+        request: httpx.Request,
+        token: str | None,
+        stream: bool,
+        is_long_poll: bool,
+        receive: Receive | None,
     ) -> httpx.Response:
         if token is not None:
             # The HTTP library's error for an invalid header would quote the secret.
@@ -164,9 +181,18 @@ class Session:
                 raise ValueError("the token is empty, or has spaces or invalid characters")
             request.headers["Authorization"] = f"Bearer {token}"
         try:
-            response = await self.runtime.send(request, stream, is_long_poll)
+            response = await self.runtime.send(request, stream or bool(receive), is_long_poll)
+            if receive and response.is_success:
+                try:
+                    await receive(response)
+                finally:
+                    await self.runtime.release(response)
         except httpx.RequestError as error:
             raise NetworkError(f"No response from {self.url}: {error!r}") from error
+        if response.is_closed:
+            # httpx links a response and its stream both ways, which would keep the request's body
+            # in memory until the next garbage collection.
+            response.stream = httpx.ByteStream(b"")
         if not response.is_success:
             raise error_from_response(response)
         # The request has taken effect, so an exception would misreport it.
@@ -179,5 +205,10 @@ def read_json(response: httpx.Response) -> Any:
     try:
         return response.json() if response.content else None
     except ValueError as error:
-        message = f"{response.request.url} did not return JSON. Check the server's address."
+        kind = response.headers.get("content-type", "no type").partition(";")[0]
+        fix = "Use `request_raw` or `request_stream` for such a route."
+        # The server identifies each of its responses.
+        if "x-request-id" not in response.headers or kind == "text/html":
+            fix = "Check the server's address."
+        message = f"{response.request.url} returned {kind}, not JSON. {fix}"
         raise ScaiDriveError(message) from error

@@ -5,12 +5,24 @@ from collections.abc import Mapping, Sequence
 from dataclasses import Field, dataclass, field, fields
 from datetime import datetime, timezone
 from enum import Enum
+from functools import cache
 from typing import Any, ClassVar, Final, Literal, Protocol, TypeVar
 
 AttributeValue = str | int | float | bool | list[str]
 AdminRole = Literal["tenant_admin", "partner_admin", "super_admin"]
 Role = Literal["reader", "contributor", "admin", "owner"]
 Syntax = Literal["plain", "operators"]
+
+EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_KINDS = {
+    "fil_": "file",
+    "fld_": "folder",
+    "shr_": "share",
+    "usr_": "user",
+    "grp_": "group",
+    "tnt_": "tenant",
+    "lnk_": "link",
+}
 
 
 class Unchanged(Enum):
@@ -169,6 +181,7 @@ class File(_Item):
     checksum_sha256: str | None = None
     client_modified_at: datetime | None = field(default=None, compare=False)
     """The modification time that the uploader gave."""
+    executable: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -350,6 +363,29 @@ def id_of(resource: Identified | str) -> str:
     return resource.id
 
 
+def kind_of(identifier: str) -> str | None:
+    """Returns what an id names, such as `file`. A name or a path has no kind."""
+    return _KINDS.get(identifier[:4])
+
+
+def require_id(resource: Identified | str, *kinds: str) -> str:
+    """Returns the id of a resource of one of these kinds, or raises an error that names the fix."""
+    identifier = id_of(resource)
+    if (kind := kind_of(identifier)) in kinds:
+        return identifier
+    expected = f"expected a {' or '.join(kinds)}"
+    if kind is None:
+        lists = (f"`{it}s` lists names" for it in kinds if it not in ("file", "folder"))
+        paths = ["`find` looks up a path"] if {"file", "folder"} & set(kinds) else []
+        fix = ", and ".join([*lists, *paths])
+        raise TypeError(f"{expected} or its id, not {identifier!r}; {fix}")
+    if "file" in kinds and kind in ("folder", "share"):
+        raise TypeError(f"{expected}, not a {kind}; use `download_folder`, `children` or `{kind}`")
+    if "folder" in kinds and kind == "file":
+        raise TypeError(f"{expected}, not a file; use `download` or `file`, or its `folder_id`")
+    raise TypeError(f"{expected}, not a {kind}")
+
+
 def changed(**values: object) -> dict[str, Any]:
     """Returns the JSON of the arguments that are not `UNCHANGED`."""
     return {
@@ -371,11 +407,18 @@ def format_time(time: datetime | None) -> str | None:
 
 def parse(model: type[Model], body: Mapping[str, Any]) -> Model:
     """Builds a model from JSON, and ignores the fields that a newer server adds."""
-    names = (it.name for it in fields(model) if body.get(it.name) is not None)
     values: dict[str, Any] = {
-        name: _parse_time(body[name]) if name.endswith("_at") else body[name] for name in names
+        name: _parse_time(value) if is_time else value
+        for name, is_time in _fields_of(model)
+        if (value := body.get(name)) is not None
     }
     return model(**values)
+
+
+@cache
+def _fields_of(model: Any) -> list[tuple[str, bool]]:
+    """Returns each field's name, and whether it holds a time."""
+    return [(it.name, it.name.endswith("_at")) for it in fields(model)]
 
 
 def parse_item(body: Mapping[str, Any]) -> File | Folder:

@@ -8,8 +8,8 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import IO, Any
 
-from ._chunking import SIZE_MAX, Chunk, read_chunk, split
-from ._delta import BLOCK, DeltaEncoder
+from ._chunking import DELTA_BLOCK, SIZE_MAX, Chunk, has_content, read_chunk, split
+from ._download import OnBytes
 from ._errors import IntegrityError, UnavailableError
 from ._http import RetryPolicy, Session, read_json, without_none
 from ._models import AttributeValue, File, parse
@@ -26,6 +26,7 @@ async def upload(
     target: Mapping[str, Any],
     base: list[Chunk],
     attributes: Mapping[str, AttributeValue | None] | None,
+    on_sent: OnBytes | None = None,
 ) -> File:
     """Uploads to `target`, a part of the session's request. `base` is the replaced version."""
     chunks, checksum = await session.runtime.offload(_scan, stream)
@@ -41,7 +42,7 @@ async def upload(
     )
     transfer = _Transfer(session, f"/uploads/{created['session_id']}", stream, chunks, base)
     try:
-        await transfer.send(created["missing"] + await transfer.declare(len(first)))
+        await transfer.send(created["missing"] + await transfer.declare(len(first)), on_sent)
         return await transfer.complete(attributes)
     except BaseException:
         await session.runtime.clean_up(_abort(session, created))
@@ -57,10 +58,12 @@ async def _abort(session: Session, created: Mapping[str, Any]) -> None:
 def _scan(stream: IO[bytes]) -> tuple[list[Chunk], str]:
     """Returns a file's chunks and its checksum."""
     chunks, checksum = [], hashlib.sha256()
-    with read_from_start(stream):
+    with read_from_start(stream) as is_recent:
         for chunk, content in split(stream):
             chunks.append(chunk)
             checksum.update(content)
+        if is_recent and not has_content(stream, chunks):
+            raise changed_error()
     return chunks, checksum.hexdigest()
 
 
@@ -111,23 +114,28 @@ class _Transfer:
                 segments.append({"base_index": old, "base_count": 1, "chunks": []})
         return segments
 
-    async def send(self, missing: list[int]) -> None:
+    async def send(self, missing: list[int], on_sent: OnBytes | None) -> None:
         batches = self._batches(missing)
         while batch := await self.session.runtime.offload(lambda: next(batches, None)):
-            if ranges := self._block_ranges(batch):
-                # A delta fails if the server cannot read the base version. Plain chunks do not.
-                with suppress(UnavailableError):
-                    batch = await self._send_delta(batch, ranges)
-            if not batch:
-                continue
-            frames = [
-                part
-                for index, content in batch.items()
-                for part in (struct.pack("<II", index, len(content)), content)
-            ]
-            if rejected := await self._post(self.session, "chunks/batch", frames):
-                index, error = next(iter(rejected.items()))
-                raise IntegrityError(f"The server rejected chunk {index}: {error['detail']}")
+            await self._send_batch(batch)
+            if on_sent:
+                await on_sent(sum(map(len, batch.values())))
+
+    async def _send_batch(self, batch: dict[int, bytes]) -> None:
+        if ranges := self._block_ranges(batch):
+            # A delta fails if the server cannot read the base version. Plain chunks do not.
+            with suppress(UnavailableError):
+                batch = await self._send_delta(batch, ranges)
+        if not batch:
+            return
+        frames = [
+            part
+            for index, content in batch.items()
+            for part in (struct.pack("<II", index, len(content)), content)
+        ]
+        if rejected := await self._post(self.session, "chunks/batch", frames):
+            index, error = next(iter(rejected.items()))
+            raise IntegrityError(f"The server rejected chunk {index}: {error['detail']}")
 
     def _batches(self, missing: list[int]) -> Iterator[dict[int, bytes]]:
         batch: dict[int, bytes] = {}
@@ -158,7 +166,7 @@ class _Transfer:
         for old in sorted(nearby):
             start = spans.pop().start if spans and spans[-1].stop == old.offset else old.offset
             spans.append(range(start, old.offset + old.size))
-        ranges = (range(-(-span.start // BLOCK), span.stop // BLOCK) for span in spans)
+        ranges = (range(-(-it.start // DELTA_BLOCK), it.stop // DELTA_BLOCK) for it in spans)
         return [blocks for blocks in ranges if blocks]
 
     def _shift(self, anchor: int) -> int:
@@ -175,6 +183,9 @@ class _Transfer:
         self, batch: Mapping[int, bytes], ranges: list[range]
     ) -> dict[int, bytes]:
         """Returns the chunks that the server could not rebuild."""
+        # Importing NumPy takes longer than most transfers.
+        from ._delta import DeltaEncoder
+
         retry = replace(self.session.retry, attempts=min(self.session.retry.attempts, 3))
         session, encoder = replace(self.session, retry=retry), DeltaEncoder()
         for blocks in ranges:

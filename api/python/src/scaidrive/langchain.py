@@ -6,7 +6,8 @@ from typing import Any
 from langchain_core.documents import Document
 from langchain_core.retrievers import BaseRetriever
 
-from ._async_client import AsyncClient, Container
+from ._async_client import AsyncClient
+from ._base import Container
 from ._client import Client
 from ._models import Syntax, Where
 from ._retrieval import Found, best_passages, best_passages_async, require_known
