@@ -15,13 +15,14 @@ mod pull;
 mod report;
 mod restored;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use api_sync_core::{Attempts, Base, Notes, Questions};
 use api_types::v1::conflicts::Strategy;
 use futures_util::future::BoxFuture;
 use node_base::{Duration, Timestamp};
+use node_world::Instant;
 
 use crate::failure::{Cause, Failure};
 use crate::local::disk::{self, FsCapabilities};
@@ -221,8 +222,10 @@ pub(super) struct Run<'a> {
     feed: Feed,
     page: Option<FetchedPage>,
     pub(super) transfers: &'a mut RunningTransfers,
-    /// The plan of the previous slice, if its transfers may still be running.
-    queued: Option<Box<QueuedPlan>>,
+    /// The plans of earlier slices whose transfers may still be running, oldest first.
+    queued: VecDeque<QueuedPlan>,
+    /// When this pass last read the server's ignore files above the folder.
+    read_above_at: Option<Instant>,
     /// The latest pass needs no further scan, if all its folders are settled.
     is_conclusive: bool,
     /// The latest pass has touched an ignore file. Unless another pass reads it, a colleague's
@@ -276,7 +279,8 @@ impl<'a> Run<'a> {
             state,
             page: None,
             transfers,
-            queued: None,
+            queued: VecDeque::new(),
+            read_above_at: None,
             is_conclusive: false,
             has_new_patterns: false,
             acknowledged: state.cursor()?,
@@ -321,7 +325,7 @@ impl<'a> Run<'a> {
             // could use up the passes.
             engine.world.sleep(Duration::from_millis(TICK_MS.unsigned_abs() + 1)).await;
         }
-        (self.has_postponed, self.has_new_patterns) = (false, false);
+        (self.has_postponed, self.has_new_patterns, self.read_above_at) = (false, false, None);
         let (began, now) = (engine.world.now(), engine.world.wall().millis());
         let window = self.since.map(|since| since..=now);
         // Once the base is discarded, restricted content can only be traced in complete trees.
@@ -379,7 +383,7 @@ impl<'a> Run<'a> {
             self.state.check_anchor()?;
             let progress = Box::pin(self.slice(round, scanned, is_other_folder)).await;
             is_idle &= matches!(progress, Ok(Progress::Idle));
-            if self.queued.is_none() && self.transfers.has_backlog() {
+            if self.queued.is_empty() && self.transfers.has_backlog() {
                 self.has_postponed = true;
                 comparison.postpone_new_folders()?;
             }

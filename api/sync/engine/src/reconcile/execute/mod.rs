@@ -282,7 +282,7 @@ impl<'a> Executor<'a> {
         (QueuedPlan { round, steps, done }, started)
     }
 
-    /// Waits for the transfers of a queued plan. The `next` folders belong to the next plan.
+    /// Waits for the transfers of a queued plan. The `next` folders belong to later plans.
     pub(crate) async fn complete(
         mut self,
         steps: &[Step],

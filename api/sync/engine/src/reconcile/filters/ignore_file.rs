@@ -12,7 +12,9 @@ use api_language::message;
 use api_sync_core::{Base, Remote, RemoteFile, chain, is_edited, join, split};
 use api_types::v1::Item;
 use api_types::v1::folders::FolderQuery;
+use futures_util::{StreamExt, stream};
 use node_base::{Duration, NamePolicy};
+use node_world::Instant;
 
 use crate::failure::{Cause, Exit, Failure, is_outage};
 use crate::host::Host;
@@ -30,6 +32,9 @@ use crate::transfer::engine::Engine;
 /// How long a file that ignores less must stay the same. An editor empties it before it writes.
 const SETTLE_TIME: Duration = Duration::from_millis(500);
 const SETTLE_ATTEMPTS: usize = 4;
+const LOOKUPS_IN_FLIGHT: usize = 8;
+/// How long the slices of one pass share a reading of the ignore files above the folder.
+const ABOVE_AGE_MAX: Duration = Duration::from_secs(10);
 
 /// The text of the root's ignore file, and the other ones.
 type Texts = (Option<String>, IgnoreFiles);
@@ -164,6 +169,7 @@ pub(crate) async fn discover(
     pair: &Pair,
     state: &Arc<State>,
     round: &Round,
+    read_above_at: &mut Option<Instant>,
 ) -> Result<bool, Failure> {
     let (stored, trees) = (state.filters()?, &round.trees);
     let has_new_items = trees.local.keys().any(|it| !trees.base.contains_key(it));
@@ -184,7 +190,9 @@ pub(crate) async fn discover(
     }
     if let Some(id) = &pair.folder_id
         && (others.unread.is_some() || has_new_items)
+        && read_above_at.is_none_or(|at| engine.world.now().since(at) > ABOVE_AGE_MAX)
     {
+        *read_above_at = Some(engine.world.now());
         fetch_above(engine, id, &mut others).await?;
     }
     let mut known = std::mem::take(&mut others.unsynced);
@@ -272,10 +280,14 @@ pub(crate) async fn fetch_above(
     let Some(folder) = if_visible(client.folder(id, &FolderQuery::default()).await)? else {
         return Ok(());
     };
-    for (end, _) in folder.path.match_indices('/') {
-        let path = format!("{}/{IGNORE_FILE}", &folder.path[..end]);
-        let found = if_visible(client.lookup(&folder.share_id, &path).await)?;
-        let Some(Lookup::Found(item)) = found else { continue };
+    let look_up = |(end, _): (usize, &str)| {
+        let (path, share_id) = (format!("{}/{IGNORE_FILE}", &folder.path[..end]), &folder.share_id);
+        async move { (client.lookup(share_id, &path).await, end, path) }
+    };
+    let lookups = Vec::from_iter(folder.path.match_indices('/').map(look_up));
+    let lookups: Vec<_> = stream::iter(lookups).buffered(LOOKUPS_IN_FLIGHT).collect().await;
+    for (found, end, path) in lookups {
+        let Some(Lookup::Found(item)) = if_visible(found)? else { continue };
         let Item::File(file) = *item else { continue };
         let below = &folder.path[end + 1..];
         if let Some(text) = fetch_or_warn(engine, &file.id, &path).await? {

@@ -18,8 +18,8 @@ use crate::state::{Edit, StateError};
 
 /// How often a pass scans before it gives up on folders that keep moving.
 const SCANS_MAX: usize = 5;
-/// An import's first slice is small, so that transfers start early. Two later ones are in memory at
-/// once. These divide the entries of an ordinary slice.
+/// An import's first slice is small, so that transfers start early. Three later ones are in memory
+/// at once. These divide the entries of an ordinary slice.
 const IMPORT_FIRST_DIVISOR: usize = 8;
 const IMPORT_LATER_DIVISOR: usize = 3;
 /// Likewise, the number of changed folders above which a first sync is an import.

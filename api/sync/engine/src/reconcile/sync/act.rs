@@ -148,7 +148,7 @@ impl Run<'_> {
         is_other_folder: bool,
     ) -> Result<Progress, Failure> {
         let (engine, pair, state, steps) = (self.engine, self.pair, self.state, &plan.steps);
-        let is_alone = self.transfers.is_empty() || self.queued.is_some();
+        let is_alone = self.transfers.is_empty() || !self.queued.is_empty();
         round.complete_since = self.since.filter(|_| plan.is_complete && is_alone);
         (round.origins, round.waiting_moves) = (plan.origins.clone(), plan.waiting_moves.clone());
         if self.transfers.is_empty() && !plan.held.is_paused {

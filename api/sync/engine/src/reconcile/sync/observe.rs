@@ -40,7 +40,8 @@ impl Run<'_> {
             return Ok(None);
         }
         if pair.file.is_none() {
-            if Box::pin(ignore_file::discover(engine, pair, state, round)).await?
+            let read_above_at = &mut self.read_above_at;
+            if Box::pin(ignore_file::discover(engine, pair, state, round, read_above_at)).await?
                 || kept::follow_local_moves(state, round)?
             {
                 // The pass is repeated, so it does not count.
@@ -52,7 +53,7 @@ impl Run<'_> {
                 *pair.memory.review() = Default::default();
             }
         }
-        if self.queued.is_none() {
+        if self.queued.is_empty() {
             self.transfers.note_failures();
         }
         let pass = self.describe_pass(round);
@@ -150,7 +151,7 @@ impl Run<'_> {
         let (pair, now) = (self.pair, self.engine.world.now());
         let (memory, number) = (&pair.memory, self.content_passes + usize::from(round.is_first));
         let mut transferring = self.transfers.held_paths(round);
-        if self.queued.is_some() {
+        if !self.queued.is_empty() {
             transferring.retain(|path| round.folders.contains(split(path).0));
         }
         // What vanished during an earlier pass may be only the start of a large deletion.

@@ -1,6 +1,6 @@
 //! Keeps the queue filled across the slices of a pass that waits for all its transfers.
 //!
-//! A slice is planned and queued while the one before it transfers. Slices have no folder in
+//! A slice is planned and queued while those before it transfer. Slices have no folder in
 //! common, so the folder of a result tells which plan it belongs to.
 
 use std::collections::BTreeSet;
@@ -12,27 +12,31 @@ use crate::failure::Failure;
 use crate::reconcile::execute::QueuedPlan;
 use crate::reconcile::observe::round::Round;
 
+/// How many plans may be queued while the next is made. The last transfers of a plan end late,
+/// because they share the link with the next plan's. With only one, the link would then be idle.
+const AHEAD_MAX: usize = 2;
+
 impl Run<'_> {
-    /// Queues a plan behind the previous one, and then waits for that one.
+    /// Queues a plan behind the earlier ones, and waits until there is room for another.
     pub(super) async fn queue(
         &mut self,
         round: Round,
         steps: Vec<Step>,
     ) -> Result<Progress, Failure> {
-        if self.queued.is_none() {
+        if self.queued.is_empty() {
             self.transfers.begin_plan(steps.len());
         }
         let (plan, started) = Box::pin(self.executor(round).queue(steps)).await;
-        let has_stopped = Box::pin(self.complete_queued(&plan.round.folders)).await;
         let is_stopped = plan.done.stopped;
-        self.queued = Some(Box::new(plan));
+        self.queued.push_back(plan);
+        let has_stopped = Box::pin(self.complete_until(AHEAD_MAX)).await;
         started?;
         Ok(if has_stopped? || is_stopped { Progress::Stop } else { Progress::Executed })
     }
 
-    /// Waits for all transfers of a queued plan. Returns whether the round has to stop.
+    /// Waits for all transfers of the queued plans. Returns whether the round has to stop.
     pub(super) async fn drain(&mut self) -> Result<bool, Failure> {
-        Box::pin(self.complete_queued(&BTreeSet::new())).await
+        Box::pin(self.complete_until(0)).await
     }
 
     /// Ends a pass whose last slice had this result.
@@ -40,7 +44,7 @@ impl Run<'_> {
         &mut self,
         progress: Result<Progress, Failure>,
     ) -> Result<Progress, Failure> {
-        if self.queued.is_some() && matches!(progress, Err(_) | Ok(Progress::Stop)) {
+        if !self.queued.is_empty() && matches!(progress, Err(_) | Ok(Progress::Stop)) {
             self.transfers.drop_waiting();
         }
         let has_stopped = self.drain().await;
@@ -48,13 +52,20 @@ impl Run<'_> {
         Ok(if has_stopped? { Progress::Stop } else { progress })
     }
 
-    /// `next` has the folders of the plan that is queued behind it.
-    async fn complete_queued(&mut self, next: &BTreeSet<String>) -> Result<bool, Failure> {
-        let Some(plan) = self.queued.take() else { return Ok(false) };
-        let QueuedPlan { round, steps, done } = *plan;
-        let mut executor = self.executor(round);
-        executor.done = done;
-        let done = executor.complete(&steps, next).await?;
-        Ok(self.record(&steps, done))
+    /// Completes the oldest plans until `left` remain. Returns whether the round has to stop.
+    async fn complete_until(&mut self, left: usize) -> Result<bool, Failure> {
+        let mut has_stopped = Ok(false);
+        while self.queued.len() > left
+            && let Some(QueuedPlan { round, steps, done }) = self.queued.pop_front()
+        {
+            let later = self.queued.iter().flat_map(|plan| &plan.round.folders);
+            let later = BTreeSet::from_iter(later.cloned());
+            let mut executor = self.executor(round);
+            executor.done = done;
+            let done = executor.complete(&steps, &later).await;
+            let stops = done.map(|done| self.record(&steps, done));
+            has_stopped = has_stopped.and_then(|earlier| Ok(stops? || earlier));
+        }
+        has_stopped
     }
 }
