@@ -106,6 +106,53 @@ fn a_stream_above_the_size_limit_cannot_be_committed() {
     });
 }
 
+/// A lagging replica has the same effect as a change just after the write began.
+#[test]
+fn the_check_of_a_write_is_repeated_before_it_refuses_or_takes_much_content() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let root = desk.fixture.token(desk.fixture.root).await;
+        let set_limit = async |bytes: u64| {
+            let limit = Some(json!({"settings": {"max_file_size_bytes": bytes}}));
+            desk.fixture.call("PATCH", &root, "/admin/tenant", limit).await.expect(200);
+        };
+        let ann = call(&desk, desk.fixture.ann);
+        let files = desk.fixture.state.ops.files(&ann);
+        let begin = async |name: &str| {
+            files.write(new_file(&desk, name), FileDetails::default()).await.expect("her share")
+        };
+        set_limit(10).await;
+        let mut raised = begin("raised").await;
+        set_limit(4 << 20).await;
+        raised.push(&[1; 11]).await.expect("it is below the new limit");
+        raised.commit(&[]).await.expect("it is below the new limit");
+
+        let mut lowered = begin("lowered").await;
+        set_limit(10).await;
+        let refused = refusal(lowered.push(&vec![1; 2 << 20]).await);
+        assert_eq!(refused, Refusal::FileTooLarge { limit: 10 });
+    });
+}
+
+#[test]
+fn a_new_version_keeps_the_executable_bit_unless_the_request_states_one() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let file = desk.file("tool", b"one").await;
+        let token = desk.fixture.token(desk.fixture.ann).await;
+        let path = format!("/api/v1/files/{}/content", text(&file["id"]));
+        for (query, expected) in
+            [("", false), ("?executable=true", true), ("", true), ("?executable=false", false)]
+        {
+            let request = http::Request::put(format!("{path}{query}"))
+                .header("authorization", format!("Bearer {token}"))
+                .body(Body::from(format!("content {query} {expected}")));
+            let response = desk.fixture.send(request.expect("a request")).await;
+            assert_eq!(response.expect(200).json()["executable"], expected, "{query}");
+        }
+    });
+}
+
 #[test]
 fn metrics_count_operations_and_bytes_of_every_protocol() {
     run(|fixture| async move {

@@ -60,7 +60,7 @@ async fn a_downloaded_batch_is_written_only_when_that_is_allowed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_slice_starts_while_the_one_before_it_transfers() {
+async fn a_slice_starts_while_the_two_before_it_transfer() {
     let share = Share::new().await;
     let (ann, bob) = (sliced(&share), sliced(&share));
     for path in ["a/1", "a/2", "b/1", "b/2", "c/1", "c/2"] {
@@ -74,8 +74,8 @@ async fn a_slice_starts_while_the_one_before_it_transfers() {
             None
         });
         let release = async {
-            let both = batches.wait_for(|count| *count > 1);
-            let has_overlap = tokio::time::timeout(Duration::from_secs(60), both).await.is_ok();
+            let all = batches.wait_for(|count| *count > 2);
+            let has_overlap = tokio::time::timeout(Duration::from_secs(60), all).await.is_ok();
             share.proxy.clear_faults();
             has_overlap
         };
@@ -105,21 +105,21 @@ async fn an_import_leaves_clashes_and_changed_folders_to_the_next_pass() {
     let share = Share::new().await;
     let ann = sliced(&share);
     share.write("m/clash/theirs", b"theirs");
-    for path in ["a/moved", "b/x", "c/x", "m/clash", "m/below/x", "z/x"] {
+    for path in ["a/moved", "b/x", "c/x", "d/x", "m/clash", "m/below/x", "z/x"] {
         ann.write(path, path.as_bytes());
     }
     let (from, to, mut batches) = (ann.path("a/moved"), ann.path("z/moved"), 0);
     share.proxy.intercept(move |line| {
         batches += usize::from(line.ends_with("/files/batch"));
-        // The slice of `c` is planned only after that of `a` has ended.
-        if batches == 3 && from.exists() {
+        // The slice of `d` is planned only after that of `a` has ended.
+        if batches == 4 && from.exists() {
             std::fs::rename(&from, &to).expect("moved");
         }
         None
     });
-    assert_eq!(ann.sync().await.files, 7, "the moved file is sent once");
+    assert_eq!(ann.sync().await.files, 8, "the moved file is sent once");
     assert_synced(&ann, &share);
     let files = share.files();
-    assert_eq!((files.len(), &files["z/moved"][..]), (7, &b"a/moved"[..]));
+    assert_eq!((files.len(), &files["z/moved"][..]), (8, &b"a/moved"[..]));
     assert!(files.values().any(|content| content == b"m/clash"));
 }

@@ -1,13 +1,15 @@
-//! What a round asks the server, and what it does not do twice.
+//! What a round, `put` and `get` ask the server, and what they do not do twice.
 
 use std::fs;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use api_sync_engine::copy;
+use api_sync_engine::place::{Nearby, Place};
 use api_types::v1::restrictions::ITEM_IDS_MAX;
 
 use super::slices::sliced;
-use super::{Person, Share, assert_synced};
+use super::{Person, Share, assert_synced, noise};
 
 fn count(share: &Share, route: &str) -> usize {
     share.proxy.requests().iter().filter(|line| line.ends_with(route)).count()
@@ -103,4 +105,64 @@ async fn restrictions_come_with_the_feed() {
     share.restrict("open");
     ann.sync().await;
     assert_eq!((marked().len(), count(&share, "/restrictions")), (3, 1));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_slices_of_a_pass_share_one_reading_of_the_ignore_files_above() {
+    let share = Share::new().await;
+    let (ann, folder_id) = (sliced(&share), share.make_folder("above/synced"));
+    share.write("above/.scaidriveignore", b"*.log\n");
+    ann.sync_with(|pair| pair.folder_id = Some(folder_id.clone())).await;
+    ["a/x", "b/x", "c/x", "c/x.log"].iter().for_each(|path| ann.write(path, path.as_bytes()));
+    share.proxy.forget_requests();
+    let (figures, _) = ann.sync_with(|pair| pair.folder_id = Some(folder_id.clone())).await;
+    assert_eq!((figures.files, count(&share, &format!("/folders/{folder_id}"))), (3, 1));
+}
+
+/// Downloads a path into the person's folder, and returns the number of downloads by route.
+async fn get(person: &Person, share: &Share, path: &str) -> [usize; 3] {
+    let (engine, text) = (person.engine(), format!("{}:/{path}", share.id));
+    let place = Place::read(&engine.client, &text).await.expect("a share");
+    let found = place.find(&engine.client).await.expect("it exists");
+    share.proxy.forget_requests();
+    let problems = copy::get(&engine, (&place, found), Some(person.path("")), true, None).await;
+    assert!(problems.expect("it runs").is_empty());
+    ["/batch/download", "/manifest", "/content"].map(|route| count(share, route))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn get_batches_changed_files_and_asks_nothing_about_unchanged_ones() {
+    let share = Share::new().await;
+    let (ann, medium) = (Person::new(&share), noise(1, 100_000));
+    ["d/same size", "d/longer", "d/unchanged"].iter().for_each(|path| share.write(path, b"one"));
+    share.write("d/medium", &medium);
+    assert_eq!(get(&ann, &share, "d").await, [1, 0, 0]);
+    assert_eq!(get(&ann, &share, "d").await, [0, 0, 0]);
+
+    share.write("d/same size", b"two");
+    share.write("d/longer", b"three");
+    share.write("d/medium", &medium[1..]);
+    assert_eq!(get(&ann, &share, "d").await, [1, 0, 0]);
+    assert_eq!(ann.files(), share.files());
+    assert_eq!(get(&ann, &share, "d/medium").await, [1, 0, 0]);
+    assert_eq!(ann.files()["medium"], medium[1..]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn put_of_a_small_file_needs_one_request_after_its_lookups() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    share.make_folder("d");
+    let nearby = [Nearby::Itself, Nearby::Child("f"), Nearby::Parent];
+    for (seed, typed, path) in [(1, "d/", "d/f"), (2, "d", "d/f"), (3, "d/g", "d/g")] {
+        let (engine, content) = (ann.engine(), noise(seed, 100_000));
+        ann.write("f", &content);
+        let text = format!("{}:/{typed}", share.id);
+        let target = Place::read_ahead(&engine.client, &text, &nearby).await.expect("a share");
+        share.proxy.forget_requests();
+        let problems = copy::put(&engine, &[ann.path("f")], target, false, &|_| ()).await;
+        assert!(problems.expect("it runs").is_empty());
+        assert_eq!((share.proxy.requests().len(), count(&share, "/files/batch")), (1, 1));
+        assert_eq!(share.files()[path], content);
+    }
 }
