@@ -89,6 +89,7 @@ async fn a_thumbnail_names_its_missing_program_until_that_is_installed() {
         ("a.heic", make(home.path(), "heif-enc a.png -o a.heic"), "heif-convert", "heif-convert"),
         ("a.doc", br"{\rtf1 Annual plan}".to_vec(), "libreoffice", "soffice"),
     ];
+    let mut ids = Vec::new();
     for (name, content, tool, program) in files {
         let id = admin.upload(&share, name, &content).await;
         let (status, body) = admin.send("GET", &format!("/files/{id}/thumbnail"), None).await;
@@ -106,8 +107,17 @@ async fn a_thumbnail_names_its_missing_program_until_that_is_installed() {
             }
             assert_eq!(response.headers()["content-type"], "image/jpeg", "{name}: {response:?}");
         }
+        ids.push(id);
     }
     let id = admin.upload(&share, "text.mp4", b"not a video").await;
     let (status, body) = admin.send("GET", &format!("/files/{id}/thumbnail"), None).await;
     assert_eq!((status, body["error"].get("missing_tool")), (404, None), "{body}");
+
+    // The thumbnail for a list is made from the stored one for a grid, without the program.
+    std::fs::remove_file(programs.path().join("ffmpeg")).unwrap();
+    let small = admin.0.get(&format!("/files/{}/thumbnail?size=128", ids[0])).await;
+    assert_eq!(small.status(), 200);
+    let small = small.bytes().await.unwrap();
+    // A JPEG frame header has the height and the width.
+    assert!(small.windows(9).any(|it| it == b"\xff\xc0\0\x11\x08\0\x60\0\x80"));
 }

@@ -33,33 +33,34 @@ impl MediaThumbnails {
         (tool, version): &(MediaTool, Version),
         size: u32,
     ) -> Result<Outcome<Thumbnail>, SearchError> {
-        let mut kind = format!("thumbnail/{}/{VERSION}/{size}", tool.name());
         // The source of a video's result is only its first chunk, which other videos may share.
-        if *tool == MediaTool::Ffmpeg {
-            kind += &format!("/{}", version.id);
-        }
-        let render = Box::pin(async {
-            let missing = || SearchError::MissingTool(tool.name());
-            let decoder = tool.find(conversions.scratch().await?).ok_or_else(missing)?;
-            let (ops, tenant, chunks) = (&self.contents.ops, content.tenant, &version.content);
-            let read = move |offset: u64| {
-                let (ops, chunks) = (ops.clone(), chunks.clone());
-                Box::pin(async move {
-                    let piece = read_from(&ops, tenant, chunks, offset).await;
-                    piece.map_err(|error| ExtractError::Unavailable(error.to_string()))
-                })
-            };
-            let file = MediaFile { size: version.size, read };
-            match Box::pin(decoder.thumbnail(&self.contents.extractor, file, size)).await {
-                Err(ExtractError::NoDecoder) => Err(missing()),
-                Err(error) if error.is_transient() => {
-                    tracing::warn!(%error, tool = tool.name(), "cannot make a thumbnail");
-                    Ok(Err(error))
+        let suffix =
+            if *tool == MediaTool::Ffmpeg { format!("/{}", version.id) } else { String::new() };
+        let kind = |size: u32| format!("thumbnail/{}/{VERSION}/{size}{suffix}", tool.name());
+        let render = |size: u32| {
+            Box::pin(async move {
+                let missing = || SearchError::MissingTool(tool.name());
+                let decoder = tool.find(conversions.scratch().await?).ok_or_else(missing)?;
+                let (ops, tenant, chunks) = (&self.contents.ops, content.tenant, &version.content);
+                let read = move |offset: u64| {
+                    let (ops, chunks) = (ops.clone(), chunks.clone());
+                    Box::pin(async move {
+                        let piece = read_from(&ops, tenant, chunks, offset).await;
+                        piece.map_err(|error| ExtractError::Unavailable(error.to_string()))
+                    })
+                };
+                let file = MediaFile { size: version.size, read };
+                match Box::pin(decoder.thumbnail(&self.contents.extractor, file, size)).await {
+                    Err(ExtractError::NoDecoder) => Err(missing()),
+                    Err(error) if error.is_transient() => {
+                        tracing::warn!(%error, tool = tool.name(), "cannot make a thumbnail");
+                        Ok(Err(error))
+                    }
+                    thumbnail => Ok(thumbnail),
                 }
-                thumbnail => Ok(thumbnail),
-            }
-        });
-        self.results.load_or_make(content, kind, true, render).await
+            })
+        };
+        self.results.load_or_make_image(content, size, kind, true, render).await
     }
 }
 

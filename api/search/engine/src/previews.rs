@@ -253,15 +253,17 @@ impl Previews<'_> {
         size: u32,
         page: u32,
     ) -> Result<Outcome<Thumbnail>, SearchError> {
-        let render = Box::pin(async {
-            let pdf = self.contents.load(content.tenant, row).await?;
-            let pdf = pdf.map_err(SearchError::NoThumbnail)?;
-            Ok(self.contents.extractor.thumbnail(Format::Pdf, pdf, size, page).await)
-        });
-        let mut name = format!("page/{extension}/{PREVIEW_VERSION}/{page}");
-        if size != PAGE_SIZE {
-            name += &format!("/{size}");
-        }
-        self.thumbnails.load_or_make(content, name, page == 1, render).await
+        let render = |size: u32| {
+            Box::pin(async move {
+                let pdf = self.contents.load(content.tenant, row).await?;
+                let pdf = pdf.map_err(SearchError::NoThumbnail)?;
+                Ok(self.contents.extractor.thumbnail(Format::Pdf, pdf, size, page).await)
+            })
+        };
+        let kind = |size: u32| match size {
+            PAGE_SIZE => format!("page/{extension}/{PREVIEW_VERSION}/{page}"),
+            _ => format!("page/{extension}/{PREVIEW_VERSION}/{page}/{size}"),
+        };
+        Box::pin(self.thumbnails.load_or_make_image(content, size, kind, page == 1, render)).await
     }
 }

@@ -6,9 +6,8 @@ use image::{DynamicImage, RgbaImage};
 use moxcms::{ColorProfile, DataColorSpace, Layout, TransformOptions};
 use tiff::decoder::{DecodingResult, Limits};
 use tiff::tags::Tag;
-use zune_jpeg::zune_core::bytestream::ZCursor;
-use zune_jpeg::zune_core::colorspace::ColorSpace;
-use zune_jpeg::zune_core::options::DecoderOptions;
+
+use crate::jpeg;
 
 /// The largest RGB profile that is copied to a thumbnail, which then keeps its wider gamut.
 const COPIED_BYTES_MAX: usize = 16 << 10;
@@ -33,23 +32,15 @@ pub(crate) fn tiff_profile(content: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Returns the four inks of a CMYK picture as the channels of an image, or `None` for any other
-/// picture. The `image` crate would convert them to RGB without the profile.
-pub(crate) fn decode_inks(content: &[u8], (width, height): (u32, u32)) -> Option<DynamicImage> {
-    let inks = jpeg_inks(content).or_else(|| tiff_inks(content))?;
-    Some(RgbaImage::from_raw(width, height, inks)?.into())
-}
-
-fn jpeg_inks(content: &[u8]) -> Option<Vec<u8>> {
-    let options = DecoderOptions::default()
-        .set_strict_mode(false)
-        .set_max_width(usize::MAX)
-        .set_max_height(usize::MAX)
-        .jpeg_set_out_colorspace(ColorSpace::CMYK);
-    let mut decoder = zune_jpeg::JpegDecoder::new_with_options(ZCursor::new(content), options);
-    decoder.decode_headers().ok()?;
-    decoder.input_colorspace().filter(|it| matches!(it, ColorSpace::CMYK | ColorSpace::YCCK))?;
-    // In a JPEG file, 0 is full ink.
-    Some(decoder.decode().ok()?.into_iter().map(|sample| !sample).collect())
+/// picture. The `image` crate would convert them to RGB without the profile. The image may be
+/// reduced for a thumbnail of `size` pixels.
+pub(crate) fn decode_inks(
+    content: &[u8],
+    (width, height): (u32, u32),
+    size: u32,
+) -> Option<RgbaImage> {
+    jpeg::decode_inks(content, size)
+        .or_else(|| RgbaImage::from_raw(width, height, tiff_inks(content)?))
 }
 
 fn tiff_inks(content: &[u8]) -> Option<Vec<u8>> {

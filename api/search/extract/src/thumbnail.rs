@@ -9,7 +9,6 @@ use hayro::vello_cpu::color::palette::css::WHITE;
 use hayro::{PixmapSettings, RenderCache, RenderSettings};
 use image::codecs::jpeg::JpegEncoder;
 use image::codecs::png::PngEncoder;
-use image::imageops::FilterType;
 use image::metadata::Orientation;
 use image::{
     DynamicImage, ExtendedColorType, ImageDecoder, ImageEncoder, ImageError, ImageReader, RgbaImage,
@@ -19,8 +18,9 @@ use crate::colour::{self, Conversion};
 use crate::error::ExtractError;
 use crate::format::Format;
 use crate::parse::pdf;
-use crate::tiff_pages;
+use crate::resize::{resize, resize_inks};
 use crate::tiff_variants::readable_page;
+use crate::{jpeg, tiff_pages};
 
 /// The lengths that the longer edge of a thumbnail can have, in pixels.
 pub const THUMBNAIL_SIZES: RangeInclusive<u32> = 16..=2048;
@@ -81,19 +81,7 @@ pub(crate) fn scale_image(
         orientation.or(decoder.orientation().ok()).unwrap_or(Orientation::NoTransforms);
     let profile = colour::tiff_profile(content).or_else(|| decoder.icc_profile().ok().flatten());
     let profile = profile.filter(|profile| !profile.is_empty());
-    let (mut image, conversion) = decode(decoder, content, profile.as_deref())?;
-    let edge = image.width().max(image.height());
-    // Averaging blocks of pixels is much faster than filtering, and looks the same at this ratio.
-    if edge >= 2 * size {
-        image = image.thumbnail(size, size);
-    } else if edge > size {
-        image = image.resize(size, size, FilterType::CatmullRom);
-    }
-    if let Some(ratio) = tiff_pages::pixel_ratio(content).filter(|it| (1.5..=4.0).contains(it)) {
-        let (width, height) = (f64::from(image.width()), f64::from(image.height()) * ratio);
-        let fit = |edge: f64| (edge * (f64::from(size) / height).min(1.0)).round().max(1.0) as u32;
-        image = image.resize_exact(fit(width), fit(height), FilterType::Triangle);
-    }
+    let (mut image, conversion) = decode(decoder, content, profile.as_deref(), size)?;
     image.apply_orientation(orientation);
     if let Some(conversion) = conversion {
         image = conversion.apply(image).ok_or(ExtractError::Unsupported)?;
@@ -101,24 +89,40 @@ pub(crate) fn scale_image(
     encode(image, profile.filter(|profile| colour::is_copied(profile)), pages)
 }
 
-/// Returns the pixels, and the conversion that they need. That is cheaper once they are scaled.
+/// Returns the scaled pixels, and the colour conversion that they still need.
 fn decode(
     decoder: impl ImageDecoder,
     content: &[u8],
     profile: Option<&[u8]>,
+    size: u32,
 ) -> Result<(DynamicImage, Option<Conversion>), ExtractError> {
+    let ratio = tiff_pages::pixel_ratio(content).filter(|it| (1.5..=4.0).contains(it));
+    let target = fit(decoder.dimensions(), ratio.unwrap_or(1.0), size);
+    let empty = || ExtractError::corrupt("the picture has no pixels");
     let profile = profile.filter(|profile| !colour::is_copied(profile));
     let mut conversion = profile.and_then(Conversion::new);
     // Viewers ignore a profile for other channels than the picture has.
     if conversion.is_some() && profile.is_some_and(colour::is_cmyk) {
-        match colour::decode_inks(content, decoder.dimensions()) {
-            Some(inks) => return Ok((inks, conversion)),
+        match colour::decode_inks(content, decoder.dimensions(), size) {
+            Some(inks) => return Ok((resize_inks(&inks, target).ok_or_else(empty)?, conversion)),
             None => conversion = None,
         }
     } else if profile.is_some_and(colour::is_grey) && decoder.color_type().has_color() {
         conversion = None;
     }
-    Ok((DynamicImage::from_decoder(decoder).map_err(convert)?, conversion))
+    let image = match jpeg::decode_reduced(content, size) {
+        Some(reduced) => reduced,
+        None => DynamicImage::from_decoder(decoder).map_err(convert)?,
+    };
+    Ok((resize(image, target).ok_or_else(empty)?, conversion))
+}
+
+/// Returns the dimensions of a thumbnail. The picture's pixels are `ratio` times as high as wide.
+fn fit((width, height): (u32, u32), ratio: f64, size: u32) -> (u32, u32) {
+    let (width, height) = (f64::from(width), f64::from(height) * ratio);
+    let scale = (f64::from(size) / width.max(height)).min(1.0);
+    let scaled = |edge: f64| (edge * scale).round().max(1.0) as u32;
+    (scaled(width), scaled(height))
 }
 
 fn encode(

@@ -3,7 +3,7 @@
 use api_search_extract::{ExtractError, Format, Limits, Thumbnail};
 use image::codecs::jpeg::JpegEncoder;
 use image::codecs::png::PngEncoder;
-use image::{ExtendedColorType, ImageEncoder};
+use image::{ExtendedColorType, ImageEncoder, Rgb, RgbImage, Rgba, RgbaImage};
 
 use crate::documents::{extractor, pdf};
 
@@ -25,7 +25,7 @@ async fn an_image_is_scaled_down_and_turned_upright() {
     let mut encoder = JpegEncoder::new(&mut photo);
     encoder.set_exif_metadata(exif.to_vec()).unwrap();
     encoder.write_image(&pixels, 64, 32, ExtendedColorType::L8).unwrap();
-    for (size, width) in [(16, 8), (48, 24), (500, 32)] {
+    for (size, width) in [(16, 8), (20, 10), (48, 24), (500, 32)] {
         let thumbnail = extractor.thumbnail(Format::Image, photo.clone(), size, 1).await.unwrap();
         assert_eq!(describe(&thumbnail), (width, 2 * width, true, false));
         assert!(!thumbnail.bytes.windows(4).any(|bytes| bytes == b"Exif"));
@@ -42,6 +42,40 @@ async fn an_image_is_scaled_down_and_turned_upright() {
     let frame = photo.windows(2).position(|bytes| bytes == b"\xff\xc0").unwrap();
     photo[frame + 5..][..4].copy_from_slice(b"\xea\x60\xea\x60");
     assert_eq!(extractor.thumbnail(Format::Image, photo, 16, 1).await, Err(ExtractError::Bomb));
+}
+
+#[tokio::test]
+async fn a_reduced_photo_keeps_its_details_also_if_its_end_is_missing() {
+    let extractor = extractor(Limits::default());
+    // Stripes that are two pixels wide in the thumbnail. No edge is a multiple of a JPEG block.
+    for (width, height) in [(100, 51), (200, 101), (399, 201)] {
+        let is_light = |x: u32| x * 16 / width % 2 == 1;
+        let stripes =
+            RgbImage::from_fn(width, height, |x, _| Rgb([255 * u8::from(is_light(x)); 3]));
+        let mut photo = Vec::new();
+        JpegEncoder::new(&mut photo).encode_image(&stripes).unwrap();
+        for length in [photo.len(), photo.len() * 4 / 5] {
+            let content = photo[..length].to_vec();
+            let thumbnail = extractor.thumbnail(Format::Image, content, 32, 1).await.unwrap();
+            let image = image::load_from_memory(&thumbnail.bytes).unwrap().into_luma8();
+            assert_eq!(image.dimensions(), (32, 16));
+            for x in 0..32 {
+                let shown = image[(x, 1)].0[0];
+                let is_right = if x / 2 % 2 == 1 { shown > 170 } else { shown < 85 };
+                assert!(is_right, "{width} pixels, {length} bytes: {shown} at {x}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn invisible_pixels_do_not_darken_an_edge() {
+    let pixel = |x: u32, _| Rgba(if x < 30 { [255; 4] } else { [0; 4] });
+    let mut icon = Vec::new();
+    RgbaImage::from_fn(64, 64, pixel).write_with_encoder(PngEncoder::new(&mut icon)).unwrap();
+    let thumbnail = extractor(Limits::default()).thumbnail(Format::Image, icon, 16, 1).await;
+    let image = image::load_from_memory(&thumbnail.unwrap().bytes).unwrap().into_rgba8();
+    assert!(matches!(image[(7, 8)].0, [255, 255, 255, 100..160]), "{:?}", image[(7, 8)]);
 }
 
 #[tokio::test]
