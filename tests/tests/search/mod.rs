@@ -7,6 +7,7 @@ mod filters_and_waits;
 mod full_drive;
 mod office_and_media;
 mod permissions;
+mod progress;
 pub(crate) mod provider;
 mod queries;
 mod recovery;

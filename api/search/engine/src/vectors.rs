@@ -21,6 +21,7 @@ use api_search_index::{IndexError, Key, Stamp};
 use node_base::{Duration, FileId, ProviderId, TenantId, Timestamp, backoff};
 use node_world::Instant;
 use roaring::RoaringBitmap;
+use tokio::sync::Notify;
 
 use crate::content::{FileContent, Outcome, encode};
 use crate::engine::Engine;
@@ -30,6 +31,8 @@ use crate::worker::Worker;
 
 /// Files in one step.
 const STEP_FILES: usize = 128;
+/// While files are embedded, those that are complete become searchable this often.
+const PUBLISH_EVERY: Duration = Duration::from_secs(2);
 /// The wait for files that another node is embedding.
 const CLAIMED_PAUSE: Duration = Duration::from_millis(300);
 /// The wait after a failure doubles from the first of these to the second.
@@ -317,30 +320,32 @@ impl Embedding {
     /// Installs the stored vectors of files, and embeds those that no node has begun.
     async fn fill(&mut self, provider: ProviderId, jobs: Vec<Job>) -> Result<(), SearchError> {
         let (shared, route) = (Arc::clone(&self.engine.shared), self.routes[&provider].clone());
-        let targets: Vec<_> = jobs.iter().map(|job| job.target.clone()).collect();
-        let states = shared.contents.ops.derived(self.tenant.id).states(&targets).await?;
-        let (mut open, mut finished) = (Vec::new(), Vec::new());
-        for (job, state) in jobs.into_iter().zip(states) {
-            match state {
-                ResultState::Finished(row) => match self.install(&route, &job, &row).await {
-                    Err(SearchError::Op(OpError::Unreadable(_))) => self.deferred.extend([job.key]),
-                    installed => finished.push((job.key, installed?)),
-                },
-                ResultState::Open(_) if !self.is_backing_off(provider) => open.push(job),
-                _ => self.deferred.extend([job.key]),
+        let mut open = Vec::new();
+        for (job, is_open) in self.install_stored(&route, jobs.iter().collect()).await? {
+            if is_open && !self.is_backing_off(provider) {
+                open.push(job);
+            } else {
+                self.deferred.insert(job.key);
             }
         }
-        self.finish(finished).await?;
         if open.is_empty() {
             return Ok(());
         }
-        let keys: RoaringBitmap = open.iter().map(|job| job.key).collect();
-        match Box::pin(embed::store_vectors(&shared, &route.embedder, open)).await {
+        let ended = Notify::new();
+        let store = Box::pin(async {
+            let stored = embed::store_vectors(&shared, &route.embedder, &open).await;
+            ended.notify_one();
+            stored
+        });
+        let publish = Box::pin(self.publish_until(&ended, &route, open.clone()));
+        let (stored, left) = tokio::join!(store, publish);
+        let keys = left?;
+        match stored {
             Ok(skipped) => {
                 self.note(provider, None).await;
                 // The next step finds their vectors stored.
-                self.tenant.state.write().await.vectors.queue |= keys - &skipped;
-                self.deferred |= skipped;
+                self.tenant.state.write().await.vectors.queue |= &keys - &skipped;
+                self.deferred |= keys & skipped;
             }
             Err(error) => {
                 self.note(provider, Some(error)).await;
@@ -348,6 +353,46 @@ impl Embedding {
             }
         }
         Ok(())
+    }
+
+    /// Installs files as their vectors are stored. Returns the keys of those that are left.
+    async fn publish_until(
+        &self,
+        ended: &Notify,
+        route: &Collection,
+        mut jobs: Vec<&Job>,
+    ) -> Result<RoaringBitmap, SearchError> {
+        let world = &self.engine.shared.contents.ops.world;
+        while world.within(PUBLISH_EVERY, ended.notified()).await.is_err() {
+            let left = self.install_stored(route, jobs).await?;
+            jobs = left.into_iter().map(|(job, _)| job).collect();
+        }
+        Ok(jobs.iter().map(|job| job.key).collect())
+    }
+
+    /// Installs the files whose vectors are stored. Returns the others, each with whether this node
+    /// may embed it.
+    async fn install_stored<'a>(
+        &self,
+        route: &Collection,
+        jobs: Vec<&'a Job>,
+    ) -> Result<Vec<(&'a Job, bool)>, SearchError> {
+        let ops = &self.engine.shared.contents.ops;
+        let targets: Vec<_> = jobs.iter().map(|job| job.target.clone()).collect();
+        let states = ops.derived(self.tenant.id).states(&targets).await?;
+        let (mut left, mut finished) = (Vec::new(), Vec::new());
+        for (job, state) in jobs.into_iter().zip(states) {
+            match state {
+                ResultState::Finished(row) => match self.install(route, job, &row).await {
+                    Err(SearchError::Op(OpError::Unreadable(_))) => left.push((job, false)),
+                    installed => finished.push((job.key, installed?)),
+                },
+                ResultState::Open(_) => left.push((job, true)),
+                ResultState::Busy => left.push((job, false)),
+            }
+        }
+        self.finish(finished).await?;
+        Ok(left)
     }
 
     /// Puts a stored result into a collection, and returns the collection's model.

@@ -79,7 +79,7 @@ impl Shared {
 pub(super) async fn store_vectors(
     shared: &Shared,
     embedder: &Embedder,
-    jobs: Vec<Job>,
+    jobs: &[&Job],
 ) -> Result<RoaringBitmap, SearchError> {
     let mut skipped = RoaringBitmap::new();
     let Some(tenant) = jobs.first().map(|job| job.content.tenant) else { return Ok(skipped) };
@@ -92,7 +92,7 @@ pub(super) async fn store_vectors(
             Ok(Ok(document)) if digest(&document) == job.digest => {
                 let passages = embedder.split(&document).await?;
                 passage_count += passages.len();
-                files.push((job.key, Work { target: job.target, document, passages }));
+                files.push((job.key, Work { target: job.target.clone(), document, passages }));
             }
             _ => skipped.extend([job.key]),
         }
