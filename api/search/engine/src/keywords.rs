@@ -38,6 +38,10 @@ const INLINE_BYTES_MAX: u64 = 256 << 10;
 /// The time between commits when the queues are empty, and when they are not.
 const COMMIT_PAUSE: Duration = Duration::from_millis(300);
 const COMMIT_PAUSE_BUSY: Duration = Duration::from_millis(1_500);
+/// Each commit writes a dictionary of its words, so while files are queued, the pause is this many
+/// times as long as the last commit took, up to the limit.
+const COMMIT_PAUSE_FACTOR: u32 = 20;
+const COMMIT_PAUSE_MAX: Duration = Duration::from_secs(5);
 /// Under load, this few pending items wait only for [`COMMIT_PAUSE_BUSY`].
 const FEW_ITEMS: u64 = 64;
 /// The wait for a file that another node is extracting.
@@ -61,23 +65,33 @@ enum TextChange {
     Slow,
 }
 
+#[derive(Default)]
+struct LastCommit {
+    ended_at: Instant,
+    took: Duration,
+}
+
+impl LastCommit {
+    fn pause_with_backlog(&self) -> Duration {
+        (self.took * COMMIT_PAUSE_FACTOR).clamp(COMMIT_PAUSE_BUSY, COMMIT_PAUSE_MAX)
+    }
+}
+
 pub(crate) async fn run(engine: &Arc<Engine>) -> Result<Infallible, SearchError> {
     let world = &engine.shared.contents.ops.world;
-    let (mut committed_at, mut turns) = (Instant::default(), VecDeque::new());
+    let (mut last, mut turns) = (LastCommit::default(), VecDeque::new());
     loop {
         if let Some(end) = wait_for_turn(engine).await {
             while world.now() < end && index_next(engine, &mut turns).await? {}
             if engine.has_uncommitted.load(Ordering::Relaxed) {
-                commit(engine).await?;
-                committed_at = world.now();
+                last = commit(engine).await?;
             }
             continue;
         }
         let started = world.now();
         if index_next(engine, &mut turns).await? {
-            if world.now().since(committed_at) >= COMMIT_PAUSE_BUSY {
-                commit(engine).await?;
-                committed_at = world.now();
+            if world.now().since(last.ended_at) >= last.pause_with_backlog() {
+                last = commit(engine).await?;
             }
             engine.rest_since(started).await;
             continue;
@@ -86,15 +100,19 @@ pub(crate) async fn run(engine: &Arc<Engine>) -> Result<Infallible, SearchError>
             engine.keyword_work.notified().await;
             continue;
         }
-        let is_busy = engine.demand() != Demand::Idle || engine.slow.has_work();
-        let pause = if is_busy { COMMIT_PAUSE_BUSY } else { COMMIT_PAUSE };
-        if world.now().since(committed_at) < pause {
+        let pause = if engine.slow.has_work() {
+            last.pause_with_backlog()
+        } else if engine.demand() == Demand::Idle {
+            COMMIT_PAUSE
+        } else {
+            COMMIT_PAUSE_BUSY
+        };
+        if world.now().since(last.ended_at) < pause {
             let _ = world.within(COMMIT_PAUSE / 3, engine.keyword_work.notified()).await;
             continue;
         }
         let started = world.now();
-        commit(engine).await?;
-        committed_at = world.now();
+        last = commit(engine).await?;
         engine.rest_since(started).await;
     }
 }
@@ -149,8 +167,9 @@ async fn index_next(
     Ok(false)
 }
 
-async fn commit(engine: &Arc<Engine>) -> Result<(), SearchError> {
-    let own = Arc::clone(engine);
+async fn commit(engine: &Arc<Engine>) -> Result<LastCommit, SearchError> {
+    let world = &engine.shared.contents.ops.world;
+    let (own, started) = (Arc::clone(engine), world.now());
     let commit = move || {
         own.has_uncommitted.store(false, Ordering::Relaxed);
         own.check_catalogs()?;
@@ -168,7 +187,9 @@ async fn commit(engine: &Arc<Engine>) -> Result<(), SearchError> {
         own.waiters.committed();
         Ok(())
     };
-    engine.writer.run(commit).await
+    engine.writer.run(commit).await?;
+    let ended_at = world.now();
+    Ok(LastCommit { ended_at, took: ended_at.since(started) })
 }
 
 /// Which queued items a batch takes.

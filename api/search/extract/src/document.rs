@@ -290,18 +290,21 @@ impl DocumentBuilder {
 
 /// Removes the differences that a reader does not see but an index would.
 pub(crate) fn normalise(text: &str) -> Cow<'_, str> {
-    if text.bytes().all(|byte| matches!(byte, b' '..=b'~' | b'\n' | b'\t')) {
-        return Cow::Borrowed(text);
-    }
-    let mut clean = String::with_capacity(text.len());
-    let mut previous = '\0';
-    for c in text.chars() {
+    let (mut clean, mut rest) = (String::new(), text);
+    loop {
+        let (plain, other) = rest.split_at(count_plain_bytes(rest));
+        if plain.len() == text.len() {
+            return Cow::Borrowed(text);
+        }
+        clean.reserve(rest.len());
+        clean.push_str(plain);
+        let Some(c) = other.chars().next() else { break };
+        rest = &other[c.len_utf8()..];
         match c {
-            '\n' if previous == '\r' => {}
-            '\n' | '\r' | '\u{b}' | '\u{c}' | '\u{85}' | '\u{2028}' | '\u{2029}' => {
+            '\r' if rest.starts_with('\n') => {}
+            '\r' | '\u{b}' | '\u{c}' | '\u{85}' | '\u{2028}' | '\u{2029}' => {
                 clean.push('\n');
             }
-            '\t' => clean.push(c),
             // Soft hyphen, zero-width space, direction marks, word joiner and byte order mark.
             '\u{ad}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2060}' | '\u{feff}' => {}
             '\u{a0}' | '\u{2007}' | '\u{2009}' | '\u{202f}' => clean.push(' '),
@@ -310,7 +313,11 @@ pub(crate) fn normalise(text: &str) -> Cow<'_, str> {
             _ if c.is_control() => clean.push(' '),
             _ => clean.push(c),
         }
-        previous = c;
     }
     Cow::Owned(if unicode_normalization::is_nfc(&clean) { clean } else { clean.nfc().collect() })
+}
+
+/// Returns the length of the printable ASCII, line feeds and tabs at the start of a text.
+fn count_plain_bytes(text: &str) -> usize {
+    text.bytes().position(|byte| !matches!(byte, b' '..=b'~' | b'\n' | b'\t')).unwrap_or(text.len())
 }

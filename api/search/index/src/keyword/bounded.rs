@@ -29,14 +29,15 @@ impl BoundedDirectory {
         Ok(Self { inner: MmapDirectory::open(path)?, path: path.into() })
     }
 
-    /// Returns whether a copy of these segments fits.
-    pub(super) fn can_merge<'a>(&self, segments: impl Iterator<Item = &'a SegmentMeta>) -> bool {
-        let files = segments.flat_map(|segment| {
-            [FastFields, FieldNorms, Positions, Postings, Store, Terms]
-                .map(|component| segment.relative_path(component))
-        });
-        let sizes = files.filter_map(|file| Some(self.path.join(file).metadata().ok()?.len()));
-        reserve::check(DiskWork::Merge, &self.path, sizes.sum()).is_ok()
+    pub(super) fn segment_bytes(&self, segment: &SegmentMeta) -> u64 {
+        let files = [FastFields, FieldNorms, Positions, Postings, Store, Terms]
+            .map(|component| self.path.join(segment.relative_path(component)));
+        files.iter().filter_map(|file| Some(file.metadata().ok()?.len())).sum()
+    }
+
+    /// Returns whether a copy of segments with this many bytes fits.
+    pub(super) fn can_merge(&self, bytes: u64) -> bool {
+        reserve::check(DiskWork::Merge, &self.path, bytes).is_ok()
     }
 }
 

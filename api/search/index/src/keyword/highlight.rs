@@ -1,11 +1,12 @@
 //! Chooses the excerpt of a text that matches a query best.
 
+use super::analyzer::CHECKPOINT_WORDS;
 use super::clause::Clause;
 use super::cursor::{PatternCursor, present_edges};
 use super::grammar::Stemmers;
 use super::matcher::Expansions;
 use super::pattern::Pattern;
-use super::schema::{CHECKPOINT_WORDS, StoredText};
+use super::schema::StoredText;
 use super::snapshot::Snapshot;
 use super::words::Words;
 use crate::error::classify;

@@ -1,6 +1,7 @@
 //! The keyword index of one node: names and texts of all tenants, in tantivy.
 
 mod accumulator;
+mod analyzer;
 mod bounded;
 mod clause;
 mod corpus;
@@ -10,6 +11,7 @@ mod fold;
 mod grammar;
 mod highlight;
 mod matcher;
+mod merges;
 mod name_highlight;
 mod pattern;
 mod query;
@@ -34,7 +36,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use tantivy::directory::Directory;
 use tantivy::schema::Schema;
-use tantivy::{Index, IndexReader, IndexSettings, ReloadPolicy, TantivyDocument};
+use tantivy::{Index, IndexReader, IndexSettings, ReloadPolicy};
 
 pub use schema::{TERMS_VERSION, TextPart};
 pub use score::{Matches, TextMatch};
@@ -44,12 +46,12 @@ use crate::error::classify;
 use crate::{IndexCipher, IndexError, Key, KeyFilter, Result, Tenant, check_key, files};
 use bounded::BoundedDirectory;
 use encrypted::EncryptedDirectory;
+use merges::Merges;
 use query::Syntax;
 use schema::{Fields, Kind};
 use snapshot::Snapshot;
 use tokenizer::StemTokenizer;
-use words::Split;
-use writer::{Merges, Writer};
+use writer::Writer;
 
 /// Increase this when existing documents become unreadable, so that nodes rebuild their indexes.
 const FORMAT_VERSION: u8 = 1;
@@ -82,10 +84,9 @@ impl KeywordIndex {
                 .settings(settings())
                 .open_or_create(directory)
                 .map_err(classify)?;
-            index.tokenizers().register(schema::TEXT_TOKENIZER, StemTokenizer::new(Split::Digits));
-            index
-                .tokenizers()
-                .register(schema::NAME_TOKENIZER, StemTokenizer::new(Split::Capitals));
+            for name in [schema::TEXT_TOKENIZER, schema::NAME_TOKENIZER] {
+                index.tokenizers().register(name, StemTokenizer::default());
+            }
             read_cursor(&index)?;
             if !merges.is_encrypted
                 && let Some(path) = index.validate_checksum().map_err(classify)?.iter().next()
@@ -123,7 +124,10 @@ impl KeywordIndex {
     /// Sets an item's name and record (at most 16 KiB). Its text is unchanged.
     pub fn put_name(&self, tenant: Tenant, key: Key, name: &str, record: &[u8]) -> Result<()> {
         check_key(key)?;
-        self.put(Kind::Name.id(key), self.fields.name_document(tenant, key, name, record)?)
+        let mut writer = self.writer();
+        let document =
+            self.fields.name_document(&mut writer.analyzer, tenant, key, name, record)?;
+        writer.put(Kind::Name.id(key), document)
     }
 
     /// Sets an item's text and the text's record (at most 16 KiB).
@@ -135,11 +139,10 @@ impl KeywordIndex {
         record: &[u8],
     ) -> Result<()> {
         check_key(key)?;
-        self.put(Kind::Text.id(key), self.fields.text_document(tenant, key, parts, record)?)
-    }
-
-    fn put(&self, id: u32, document: TantivyDocument) -> Result<()> {
-        self.writer().put(id, document)
+        let mut writer = self.writer();
+        let document =
+            self.fields.text_document(&mut writer.analyzer, tenant, key, parts, record)?;
+        writer.put(Kind::Text.id(key), document)
     }
 
     /// Removes an item's text and keeps its name.

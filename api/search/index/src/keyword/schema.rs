@@ -7,9 +7,9 @@ use tantivy::schema::{
     FAST, Field, INDEXED, IndexRecordOption, STORED, Schema, TextFieldIndexing, TextOptions,
 };
 
+use super::analyzer::{Analyzer, Terms};
 use super::tokenizer::trigrams;
-use super::vocabulary;
-use super::words::{Split, Words};
+use super::words::Split;
 use crate::{IndexError, Key, Result, Tenant, files};
 
 pub(super) const ID: &str = "id";
@@ -27,8 +27,6 @@ pub const TERMS_VERSION: u8 = 2;
 const RECORD_BYTES_MAX: usize = 16 << 10;
 /// The longest text of one item.
 const TEXT_BYTES_MAX: usize = 256 << 20;
-/// The number of words between two checkpoints.
-pub(super) const CHECKPOINT_WORDS: u32 = 1024;
 /// Shorter texts need no checkpoints.
 const CHECKPOINT_TEXT_BYTES_MIN: usize = 16 << 10;
 
@@ -101,11 +99,18 @@ impl Fields {
         (fields, schema.build())
     }
 
-    fn document(&self, tenant: Tenant, id: u32, record: &[u8]) -> Result<TantivyDocument> {
+    /// The document has room for `bytes` of further values.
+    fn document(
+        &self,
+        tenant: Tenant,
+        id: u32,
+        record: &[u8],
+        bytes: usize,
+    ) -> Result<TantivyDocument> {
         if record.len() > RECORD_BYTES_MAX {
             return Err(IndexError::Invalid(format!("a record exceeds {RECORD_BYTES_MAX} bytes")));
         }
-        let mut document = TantivyDocument::with_capacity(256);
+        let mut document = TantivyDocument::with_capacity(256 + record.len() + bytes);
         document.add_u64(self.id, u64::from(id));
         document.add_u64(self.tenant_high, (tenant >> 64) as u64);
         document.add_u64(self.tenant_low, tenant as u64);
@@ -116,20 +121,23 @@ impl Fields {
 
     pub(super) fn name_document(
         &self,
+        analyzer: &mut Analyzer,
         tenant: Tenant,
         key: Key,
         name: &str,
         record: &[u8],
     ) -> Result<TantivyDocument> {
-        let mut document = self.document(tenant, Kind::Name.id(key), record)?;
-        document.add_text(self.name, name);
+        let mut document = self.document(tenant, Kind::Name.id(key), record, 0)?;
+        let Terms { stems, vocabulary, .. } = analyzer.analyze(name, Split::Capitals);
+        document.add_text(self.name, stems);
         document.add_text(self.trigrams, trigrams(name));
-        document.add_text(self.vocabulary, vocabulary::terms(name, Split::Capitals));
+        document.add_text(self.vocabulary, vocabulary);
         Ok(document)
     }
 
     pub(super) fn text_document(
         &self,
+        analyzer: &mut Analyzer,
         tenant: Tenant,
         key: Key,
         parts: &[TextPart],
@@ -146,18 +154,19 @@ impl Fields {
             text.push_str(&part.text);
             text.push('\n');
         }
-        let mut checkpoints = Vec::new();
-        if length >= CHECKPOINT_TEXT_BYTES_MIN {
-            let words = Words::new(&text, Split::Digits).step_by(CHECKPOINT_WORDS as usize);
-            checkpoints.extend(words.map(|word| word.start));
+        let Terms { stems, vocabulary, mut checkpoints } = analyzer.analyze(&text, Split::Digits);
+        if length < CHECKPOINT_TEXT_BYTES_MIN {
+            checkpoints.clear();
         }
         let stored = StoredText { text: &text, spans, checkpoints, split: Split::Digits, record };
-        let mut stored = postcard::to_stdvec(&(stored, TERMS_VERSION))?;
+        let buffer = Vec::with_capacity(length + length / 64 + record.len() + 64);
+        let mut stored = postcard::to_extend(&(stored, TERMS_VERSION), buffer)?;
         stored.extend(record);
         stored.extend(crc32c::crc32c(&stored).to_le_bytes());
-        let mut document = self.document(tenant, Kind::Text.id(key), record)?;
-        document.add_text(self.text, &text);
-        document.add_text(self.vocabulary, vocabulary::terms(&text, Split::Digits));
+        let bytes = stems.len() + vocabulary.len() + stored.len();
+        let mut document = self.document(tenant, Kind::Text.id(key), record, bytes)?;
+        document.add_text(self.text, stems);
+        document.add_text(self.vocabulary, vocabulary);
         document.add_bytes(self.stored, &stored);
         Ok(document)
     }
@@ -177,7 +186,7 @@ pub(super) struct PartSpan {
 pub(super) struct StoredText<'a> {
     pub(super) text: &'a str,
     pub(super) spans: Vec<PartSpan>,
-    /// The offset of every [`CHECKPOINT_WORDS`]th word, so that highlights need not scan the text.
+    /// The offsets of words at even intervals, so that highlights need not scan the text.
     pub(super) checkpoints: Vec<usize>,
     /// How positions are counted.
     #[serde(skip)]

@@ -9,7 +9,7 @@
 //! | `=` | an e-mail address |
 
 use super::fold::{fold_into, transcribe};
-use super::words::{Split, Words, addresses, is_unspaced};
+use super::words::{addresses, is_unspaced};
 
 pub(super) const REVERSED: &str = "<";
 pub(super) const LONG: &str = ">";
@@ -35,35 +35,32 @@ pub(super) fn address_term(address: &str) -> String {
     format!("={}", address.to_lowercase())
 }
 
-/// Returns the terms of a name or a text, separated by spaces.
-pub(super) fn terms(text: &str, split: Split) -> String {
-    let (mut terms, mut folded) = (String::with_capacity(text.len()), String::new());
-    let mut add = |word: &str| {
-        fold_into(word, &mut folded);
+/// Appends the terms of a word, each with a space. `folded` is a buffer.
+pub(super) fn add_word(word: &str, folded: &mut String, terms: &mut String) {
+    if word.len() < WORD_LETTERS_MIN || !is_spelled(word) {
+        return;
+    }
+    for spelling in [Some(word), transcribe(word).as_deref()].into_iter().flatten() {
+        fold_into(spelling, folded);
         let letters = folded.chars().count();
         if !(WORD_LETTERS_MIN..=WORD_LETTERS_MAX).contains(&letters) {
-            return;
+            continue;
         }
-        terms.extend([&folded, " "]);
+        terms.extend([folded.as_str(), " "]);
         if letters >= WORD_LETTERS_MIN + HEAD_LETTERS_MIN {
             terms.push_str(REVERSED);
             terms.extend(folded.chars().rev());
             terms.push(' ');
         }
         if letters >= LONG_LETTERS_MIN {
-            terms.extend([LONG, &folded, " "]);
-        }
-    };
-    for word in Words::new(text, split).map(|word| &text[word]) {
-        if word.len() >= WORD_LETTERS_MIN && is_spelled(word) {
-            add(word);
-            if let Some(other) = transcribe(word) {
-                add(&other);
-            }
+            terms.extend([LONG, folded.as_str(), " "]);
         }
     }
+}
+
+/// Appends the terms of a text's e-mail addresses, each with a space.
+pub(super) fn add_addresses(text: &str, terms: &mut String) {
     for address in addresses(text).filter(|address| address.len() <= ADDRESS_BYTES_MAX) {
         terms.extend([&address_term(address), " "]);
     }
-    terms
 }

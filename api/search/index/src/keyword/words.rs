@@ -106,6 +106,13 @@ impl Iterator for Words<'_> {
             }
         };
         let (spaced, mut previous) = (!is_unspaced(first), first);
+        // No way of splitting divides small letters that follow a letter.
+        if first.is_ascii_alphabetic() {
+            let rest = &self.text.as_bytes()[self.offset..];
+            let run = rest.iter().take_while(|byte| byte.is_ascii_lowercase()).count();
+            previous = rest[..run].last().map_or(first, |last| char::from(*last));
+            self.offset += run;
+        }
         while let Some(next) = self.peek() {
             if next.is_ascii() || !extends_previous(next) {
                 let continues = if next.is_ascii() {

@@ -1,18 +1,16 @@
-//! Hands documents to tantivy in batches, and bounds the memory of indexing and merging.
+//! Hands documents to tantivy in batches, and bounds the memory of indexing.
 
 use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::time::Duration;
 
 use roaring::RoaringBitmap;
-use tantivy::directory::Directory;
-use tantivy::index::{SegmentComponent, SegmentId, SegmentMeta};
-use tantivy::indexer::{
-    IndexWriterOptions, LogMergePolicy, MergeCandidate, MergePolicy, NoMergePolicy, UserOperation,
-};
+use tantivy::index::SegmentId;
+use tantivy::indexer::{IndexWriterOptions, NoMergePolicy, UserOperation};
 use tantivy::schema::Value;
 use tantivy::{Document, Index, IndexWriter, TantivyDocument, Term};
 
-use super::bounded::BoundedDirectory;
+use super::analyzer::Analyzer;
+use super::merges::Merges;
 use super::schema::Fields;
 use crate::Result;
 use crate::error::classify;
@@ -24,14 +22,9 @@ const BATCH_OPERATIONS: usize = 1_024;
 const BATCH_BYTES: usize = 512 << 10;
 /// If tantivy's thread has failed, a batch may never be taken. The next write reports that.
 const BATCH_WAIT_MAX: Duration = Duration::from_secs(10);
-/// A merge needs memory for each document, so larger segments are not merged with others.
-const MERGE_DOCUMENTS_MAX: u32 = 100_000;
-/// Segments below this size count as equally large when merges are chosen.
-const SMALL_SEGMENT_DOCUMENTS: u32 = 1_000;
-/// See [`Merges`].
-const SEALED_TEXT_BYTES_MAX: usize = 64 << 20;
 
 pub(super) struct Writer {
+    pub(super) analyzer: Analyzer,
     merges: Merges,
     inner: IndexWriter<QueuedDocument>,
     fields: Fields,
@@ -59,7 +52,16 @@ impl Writer {
         inner.set_merge_policy(Box::new(merges.clone()));
         // A crash leaves files behind whose names the next commit may need.
         inner.garbage_collect_files().wait().map_err(classify)?;
-        Ok(Self { merges, inner, fields, ids, batch: Vec::new(), batch_bytes: 0, previous: None })
+        Ok(Self {
+            analyzer: Analyzer::new(),
+            merges,
+            inner,
+            fields,
+            ids,
+            batch: Vec::new(),
+            batch_bytes: 0,
+            previous: None,
+        })
     }
 
     pub(super) fn put(&mut self, id: u32, document: TantivyDocument) -> Result<()> {
@@ -79,6 +81,8 @@ impl Writer {
     }
 
     pub(super) fn commit(&mut self, payload: &str) -> Result<()> {
+        // An idle node holds no cache of words.
+        self.analyzer = Analyzer::new();
         self.send_batch()?;
         let mut commit = self.inner.prepare_commit().map_err(classify)?;
         commit.set_payload(payload);
@@ -136,47 +140,5 @@ impl Document for QueuedDocument {
     fn into_tantivy_document(self) -> TantivyDocument {
         drop(self.receipt);
         *self.document
-    }
-}
-
-/// [`BoundedMerges`], except for encrypted segments with much text and no deletions. Tantivy copies
-/// their text with one read, which would decrypt all of it into memory. A merge that does not
-/// fit on the drive waits for a later commit.
-#[derive(Clone, Debug)]
-pub(super) struct Merges {
-    pub(super) files: BoundedDirectory,
-    pub(super) is_encrypted: bool,
-}
-
-impl MergePolicy for Merges {
-    fn compute_merge_candidates(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
-        let mut segments = segments.to_vec();
-        let files = &self.files;
-        if self.is_encrypted {
-            segments.retain(|segment| {
-                let text = files.get_file_handle(&segment.relative_path(SegmentComponent::Store));
-                segment.has_deletes() || text.is_ok_and(|it| it.len() <= SEALED_TEXT_BYTES_MAX)
-            });
-        }
-        let mut merges = BoundedMerges.compute_merge_candidates(&segments);
-        merges.retain(|ids| files.can_merge(segments.iter().filter(|it| ids.0.contains(&it.id()))));
-        merges
-    }
-}
-
-/// Merges small segments of similar size, and rewrites a large one when a third of it is deleted.
-#[derive(Debug)]
-pub(super) struct BoundedMerges;
-
-impl MergePolicy for BoundedMerges {
-    fn compute_merge_candidates(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
-        let (large, small): (Vec<_>, Vec<_>) =
-            segments.iter().cloned().partition(|it| it.max_doc() > MERGE_DOCUMENTS_MAX);
-        let mut by_size = LogMergePolicy::default();
-        by_size.set_min_layer_size(SMALL_SEGMENT_DOCUMENTS);
-        let mut merges = by_size.compute_merge_candidates(&small);
-        let sparse = large.iter().filter(|it| it.num_deleted_docs() > it.max_doc() / 3);
-        merges.extend(sparse.map(|it| MergeCandidate(vec![it.id()])));
-        merges
     }
 }

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use super::{TENANT, check, plain};
 use crate::keyword::bounded::BoundedDirectory;
-use crate::keyword::writer::Merges;
+use crate::keyword::merges::Merges;
 use crate::{
     IndexCipher, IndexError, KeywordIndex, LocalVectorStore, Result, Stamp, TemporaryPages,
     VectorStore, reserve,

@@ -11,10 +11,11 @@ use std::fs;
 use proptest::collection::vec;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 use tantivy::index::SegmentId;
-use tantivy::indexer::MergePolicy;
 use tempfile::TempDir;
 
-use super::writer::BoundedMerges;
+use super::analyzer::Analyzer;
+use super::merges::choose_merges;
+use super::words::Split;
 use super::{KeywordIndex, Matches, QUERY_BYTES_MAX, TextPart};
 use crate::{Hit, IndexError, Key, Result, Tenant, key_filter};
 
@@ -310,8 +311,35 @@ fn large_segments_are_only_rewritten_to_drop_deleted_documents() {
     for (documents, deleted, expected) in cases {
         let segment = || index.index.new_segment_meta(SegmentId::generate_random(), documents);
         let segments = [(); 8].map(|()| segment().with_delete_meta(deleted, 1));
-        let merges = BoundedMerges.compute_merge_candidates(&segments);
+        let merges = choose_merges(&segments.each_ref().map(|segment| (segment, 1 << 20)));
         assert_eq!(merges.iter().map(|merge| merge.0.len()).collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
+fn small_commits_do_not_rewrite_a_few_long_texts() {
+    let (index, _dir) = index_of(&[]);
+    let segments = [(); 9].map(|()| index.index.new_segment_meta(SegmentId::generate_random(), 5));
+    // The bytes of the first segment, the number of segments, and the segments in each merge.
+    for (first, count, expected) in
+        [(9_000, 8, vec![8]), (50 << 20, 8, vec![]), (50 << 20, 9, vec![8])]
+    {
+        let mut sized: Vec<_> = segments[..count].iter().map(|segment| (segment, 9_000)).collect();
+        sized[0].1 = first;
+        let merges = choose_merges(&sized);
+        assert_eq!(merges.iter().map(|merge| merge.0.len()).collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
+fn each_text_lists_a_repeated_word_once() {
+    let mut analyzer = Analyzer::new();
+    // The cache grows with the text, and then has a slot for each of these words.
+    let padding = " ".repeat(1 << 20);
+    // The joined spelling puts `email` into the cache without listing it.
+    for (text, expected) in [("tax tax e-mail", "tax mail "), ("email tax email", "email tax ")] {
+        let terms = analyzer.analyze(&[text, &padding].concat(), Split::Digits);
+        assert_eq!(terms.vocabulary, expected);
     }
 }
 
