@@ -42,6 +42,21 @@ test('settings keep another administrator’s changes', async ({
   await expect(storage.getByRole('alert')).toContainText('Must be at least 1 B.');
 });
 
+test('a budget keeps another administrator’s change', async ({ page, startNode, createUser }) => {
+  const admin = await createUser(ADMIN, await startNode());
+  const [path, budget] = [`/budgets/user/${admin.id}`, { kind: 'api_units', period: 'day' }];
+  await admin.api('PUT', path, { ...budget, limit: 100_000 });
+  await admin.signIn(page, '/admin/budgets');
+  await page.getByRole('button', { name: /^Actions for/ }).click();
+  await page.getByRole('menuitem', { name: 'Edit' }).click();
+  await admin.api('PUT', path, { ...budget, limit: 200_000 });
+  await page.locator('[name=warning_threshold_1]').fill('50');
+  await submit(page.getByRole('dialog'), 'Save');
+  expect(await admin.api('GET', path)).toMatchObject({
+    budgets: [{ limit: 200_000, warning_threshold_1: 50 }],
+  });
+});
+
 test('a team folder’s settings ask only before they delete', async ({ page, user }) => {
   const share = await user.createShare('Offers');
   const [file] = await user.putFiles({ 'old.bin': new Uint8Array(4000) }, share.id);

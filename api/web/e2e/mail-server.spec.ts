@@ -1,6 +1,7 @@
 import { checkScreen, expect } from './support/fixtures';
 import { button, choose, dialog, fill, submit } from './support/forms';
 import { test } from './support/smtp';
+import type { Schemas } from './support/user';
 
 test('a mail server is set up, tested and removed', async ({
   page,
@@ -39,6 +40,15 @@ test('a mail server is set up, tested and removed', async ({
   await page.getByLabel('Send a test message to').fill('bob@example.org');
   await button(page, 'Send a test').click();
   await smtp.find('bob@example.org', /test message/);
+
+  await button(page, 'Edit').click();
+  const { server } = await admin.api<Schemas['MailServerStatus']>('GET', '/cluster/mail');
+  const theirs = { server: { ...server, from: 'new@example.com' }, test_recipient: admin.email };
+  await admin.api('PUT', '/cluster/mail', theirs);
+  const outdated = dialog(page, 'Edit mail server');
+  await button(outdated, 'Test and save').click();
+  await expect(outdated.getByRole('alert')).toContainText('changed in the meantime');
+  await button(outdated, 'Cancel').click();
 
   await choose(page, '127.0.0.1', 'Remove mail server');
   await submit(dialog(page, 'Remove mail server'), 'Remove');

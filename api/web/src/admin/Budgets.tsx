@@ -10,7 +10,7 @@ import { formatDateTime } from '../format';
 import { BytesField, NumberField, optionsOf } from '../forms/Fields';
 import { type Dialogs, EditDialog, RowMenu, useDialogs } from '../forms/Forms';
 import { Identity } from '../forms/Identity';
-import { formBytes, formNumber } from '../forms/values';
+import { formBytes, formNumber, withEdits } from '../forms/values';
 import { adminText, effectsText, formsText } from '../messages';
 import { BudgetCard, budgetName, countsBytes, formatOf } from './BudgetCard';
 import { withCompanyName } from './companyName';
@@ -29,21 +29,25 @@ function BudgetDialog(props: { target?: Target; budget?: Budget; onClose: () => 
   const { target, budget, onClose } = props;
   const targets = useTargetFields(['user', 'group', 'tenant', 'partner'], target);
   const [kind, setKind] = useState(budget?.kind ?? 'egress_bytes');
-  const read = (form: FormData) => {
+  const read = async (form: FormData) => {
     const { target_type, target_id } = targets.read();
-    const body = {
+    const params = { path: { target_type, target_id } };
+    const next = {
       kind,
       period: budget?.period ?? (formText(form, 'period') as Budget['period']),
       limit: (countsBytes(kind) ? formBytes : formNumber)(form, 'limit') ?? 0,
       ...readThresholds(form),
     };
-    return { params: { path: { target_type, target_id } }, body };
-  };
-  const save = (form: FormData) => api.PUT(PATH, read(form));
-  const effects = async (form: FormData) => {
-    const { params, body } = read(form);
     const { budgets } = await unwrap(api.GET(PATH, { params }));
-    const old = budgets.find((one) => one.kind === kind && one.period === body.period);
+    const old = budgets.find((one) => one.kind === kind && one.period === next.period);
+    return { params, old, body: budget && old ? withEdits(budget, next, old) : next };
+  };
+  const save = async (form: FormData) => {
+    const { params, body } = await read(form);
+    return api.PUT(PATH, { params, body });
+  };
+  const effects = async (form: FormData) => {
+    const { old, body } = await read(form);
     if (!old) return [];
     const format = formatOf(kind);
     const name = withCompanyName(old).target_name;

@@ -7,6 +7,7 @@ import { EditDialog } from '../forms/Forms';
 import { formNumber, formOptional } from '../forms/values';
 import { commonText, directoryText as text } from '../messages';
 import { useActsAs } from './roles';
+import { requireUnchanged } from './unchanged';
 
 type Settings = Schemas['DirectorySyncSettings'];
 
@@ -41,6 +42,7 @@ async function save(form: FormData, { settings: old, signsIn }: Props, isSuper: 
   };
   for (const name of OPTIONAL) body[name] = formOptional(form, name);
   const params = { query: { private_network: isSuper } };
+  requireUnchanged(old, (await unwrap(api.GET('/api/v1/admin/directory'))).settings);
   await api.PUT('/api/v1/admin/directory', { params, body });
   const enabled = form.has('enabled');
   if (enabled !== signsIn) await api.PUT(SIGN_IN, { body: { enabled } });

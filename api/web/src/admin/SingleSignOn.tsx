@@ -22,6 +22,7 @@ import { formsText, signInPolicyText, singleSignOnText as text } from '../messag
 import { companyName } from './companyName';
 import { AddButton } from './parts';
 import { useActsAs } from './roles';
+import { requireUnchanged } from './unchanged';
 
 interface Props {
   params: { path: { id: string } };
@@ -101,12 +102,16 @@ function AdvancedFields({ provider, has_client_secret }: Props['settings']) {
 
 function editProvider({ params, settings, dialogs }: Props): void {
   const { provider } = settings;
+  const save = async (form: FormData) => {
+    requireUnchanged(provider, (await unwrap(api.GET(PATH, { params }))).provider);
+    return api.PUT(PATH, { params, body: readProvider(form) });
+  };
   dialogs.open((onClose) => (
     <EditDialog
       title={provider ? text.edit : text.add}
       submitLabel={text.save}
       {...{ refreshes, onClose }}
-      onSubmit={(form) => api.PUT(PATH, { params, body: readProvider(form) })}
+      onSubmit={save}
     >
       {provider && <p className="muted">{text.editWarning}</p>}
       <TextField

@@ -1,7 +1,7 @@
 import { useState } from 'react';
 
 import { BASE } from '../../api/base';
-import { api, type Schemas } from '../../api/client';
+import { api, type Schemas, unwrap } from '../../api/client';
 import { useMe } from '../../api/queries';
 import { formText, Select, TextArea, TextField } from '../../components/Field';
 import { toast } from '../../components/Toast';
@@ -9,6 +9,7 @@ import { NumberField, optionsOf } from '../../forms/Fields';
 import { EditDialog } from '../../forms/Forms';
 import { formNumber, formOptional } from '../../forms/values';
 import { backupsText, mailServerText as text } from '../../messages';
+import { requireUnchanged } from '../unchanged';
 
 type Server = Schemas['MailServer'] | null | undefined;
 
@@ -38,6 +39,7 @@ async function save(form: FormData, saved: Server) {
     oauth_refresh_token: optional('oauth_refresh_token'),
     test_recipient: formText(form, 'test_recipient'),
   };
+  requireUnchanged(saved, (await unwrap(api.GET('/api/v1/cluster/mail'))).server);
   await api.PUT('/api/v1/cluster/mail', { body });
   toast(text.sent);
 }
