@@ -1,7 +1,7 @@
 // Token exchange (RFC 8693).
 import { TokenExchangeError } from './errors.js';
 import { refuseUnknown, requireEntries } from './options.js';
-import { idOf } from './places.js';
+import { idOfKind } from './places.js';
 import { abortable } from './signals.js';
 import { encodeQuery, Transport } from './transport.js';
 import type { Ref, Schemas, Token } from './types.js';
@@ -98,7 +98,10 @@ export async function exchange(
   refuseUnknown(rest);
   requireEntries('permissions', permissions);
   const limits = {
-    resource: resource === 'all' ? undefined : `urn:scaidrive:${idOf(resource)}`,
+    resource:
+      resource === 'all'
+        ? undefined
+        : `urn:scaidrive:${idOfKind(resource, 'share', 'folder', 'file')}`,
     permissions: permissions?.join(' '),
   };
   // The default is the maximum, which the server shortens to fit the source.

@@ -54,12 +54,25 @@ export function idOfKind(resource: Ref, ...kinds: Kind[]): string {
   );
 }
 
-/** A template tag that escapes each id of a path. After `/files/` and its like, it checks it. */
+/** The kinds of id that may follow a name in a path. */
+const KINDS_AFTER = new Map<string | undefined, Kind[]>([
+  ['files', ['file']],
+  ['folders', ['folder']],
+  ['shares', ['share']],
+  ['share', ['share']],
+  ['users', ['user']],
+  ['service-accounts', ['user']],
+  ['groups', ['group']],
+  ['members', ['user', 'group']],
+  ['tenants', ['tenant']],
+]);
+
+/** A template tag that escapes each id of a path, and checks its kind. */
 export function route(parts: TemplateStringsArray, ...resources: (Ref | number)[]): string {
   const ids = resources.map((resource, at) => {
     if (typeof resource === 'number') return segment(String(resource));
-    const kind = /\/(file|folder|share|user|group|tenant)s?\/$/.exec(parts[at] ?? '')?.[1];
-    return segment(kind ? idOfKind(resource, kind as Kind) : idOf(resource));
+    const kinds = KINDS_AFTER.get(parts[at]?.split('/').at(-2));
+    return segment(kinds ? idOfKind(resource, ...kinds) : idOf(resource));
   });
   return parts.reduce((path, part, at) => path + part + (ids[at] ?? ''), '');
 }

@@ -1,6 +1,7 @@
 // The methods that give others access to one item: links and grants.
 import { BulkMethods } from './bulk.js';
-import { acceptOnly, type Fields, refuseUnknown, requireEntries, snakeCase } from './options.js';
+import { collect } from './listings.js';
+import { type Fields, refuseUnknown, requireEntries, snakeCase } from './options.js';
 import { idOf, idOfKind, inShare, kindOf, route } from './places.js';
 import type { Ref, Schemas } from './types.js';
 
@@ -53,7 +54,8 @@ function recipientOf(recipient: Ref): Schemas['GrantRecipient'] {
 export class SharingMethods extends BulkMethods {
   /** Creates a link to a file, folder or share, for people without an account. */
   async createLink(item: Ref, options: LinkOptions = {}): Promise<Schemas['Link']> {
-    acceptOnly(options, ...(Object.keys(LINK_OPTIONS) as (keyof LinkOptions)[]));
+    const unknown = Object.entries(options).filter(([name]) => !Object.hasOwn(LINK_OPTIONS, name));
+    refuseUnknown(Object.fromEntries(unknown));
     for (const name of ['allowedEmails', 'allowedExtensions', 'allowedIps'] as const)
       requireEntries(name, options[name] ?? undefined);
     const { id, type } = resourceOf(item);
@@ -62,6 +64,12 @@ export class SharingMethods extends BulkMethods {
     return inShare(this.transport, item, (share_id) =>
       this.request('POST', '/external/links', { ...fields, share_id }),
     );
+  }
+
+  /** Returns the links to an item that the caller may manage, including ended ones. */
+  async links(item: Ref): Promise<Schemas['Link'][]> {
+    const query = { resource_id: resourceOf(item).id };
+    return collect(this.transport, '/external/links', 'links', query);
   }
 
   /** Ends a link, and the sessions of its visitors. */

@@ -39,7 +39,7 @@ test('a mistake in the limits never gives a wider token', async () => {
   expect(wire.paths).toEqual([]);
   await expect(client.narrow(undefined as never)).rejects.toThrow("'all'");
   await expect(client.actFor('usr_1', undefined as never)).rejects.toThrow("'all'");
-  await expect(client.narrow('')).rejects.toThrow(sdk.TokenExchangeError);
+  await expect(client.narrow('')).rejects.toThrow(TypeError);
 });
 
 test('a revoked token and its source are renewed once for all calls', async () => {

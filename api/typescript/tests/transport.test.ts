@@ -175,8 +175,8 @@ describe('errors', () => {
     const id = fc.string({ unit: fc.constantFrom(...'./\\%2e?#a ') });
     const property = fc.property(id, (text) => {
       if (/^\.*$/.test(text)) return void expect(() => route`/${text}`).toThrow('not an id');
-      const parts = new URL(route`/files/${text}/text`, URL_).pathname.split('/');
-      expect(parts.map(decodeURIComponent)).toEqual(['', 'files', text, 'text']);
+      const parts = new URL(route`/jobs/${text}/text`, URL_).pathname.split('/');
+      expect(parts.map(decodeURIComponent)).toEqual(['', 'jobs', text, 'text']);
     });
     fc.assert(property, { seed: 116 });
   });

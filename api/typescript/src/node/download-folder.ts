@@ -1,5 +1,5 @@
 // Downloads of a folder with everything below it.
-import { chmod, utimes } from 'node:fs/promises';
+import { chmodSync, utimesSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import { BATCH_FILE_BYTES, fetchBatch } from '../download-batch.js';
@@ -18,16 +18,17 @@ import { LocalTree, type Placed } from './local-tree.js';
 import { type FolderOptions, type FolderResult, Outcome } from './outcome.js';
 import {
   type Destination,
-  ignoreUnsupported,
   modeWith,
   overwrittenError,
   replaceFile,
   secondsOf,
   statusOf,
+  wherePossible,
   writeAt,
 } from './replace.js';
 import { dateOf, type DownloadOptions, hashOf, saveVersion } from './save.js';
 import { absolute, modifiedMsOf, sourceOf } from './sources.js';
+import { giveWay } from './turns.js';
 
 type Chunk = Schemas['ManifestChunk'];
 
@@ -100,6 +101,7 @@ class Download {
     };
     try {
       for (const placed of files) {
+        await giveWay();
         const job = await this.#plan(placed);
         if (!job) continue;
         if (job.file.size > BATCH_FILE_BYTES) await this.#pool.add(() => this.#saveSingly(job));
@@ -121,14 +123,14 @@ class Download {
     const destination: Destination = { path, before: undefined, modifiedMs, executable };
     const job = { ...placed, destination, report: this.#tally.part(size) };
     const isOpen = await this.#attempt(job, async () => {
-      const before = isInNewFolder ? undefined : await statusOf(path);
+      const before = isInNewFolder ? undefined : statusOf(path);
       if (!before) return;
       if (!before.isFile())
         throw localError('NAME_CONFLICT', 'A local link, folder or special file has this name.');
       await this.tree.requireOwnName(path);
       destination.before = before;
       if (size > BATCH_FILE_BYTES || !checksum) return;
-      if (await this.#has(job, [{ offset: 0, size, sha256: checksum }])) await this.#keep(job);
+      if (await this.#has(job, [{ offset: 0, size, sha256: checksum }])) this.#keep(job);
     });
     return isOpen && !this.outcome.files.has(job.path) ? job : undefined;
   }
@@ -152,7 +154,7 @@ class Download {
 
   async #write(job: Job, content: Uint8Array[]): Promise<void> {
     await this.#attempt(job, async () => {
-      await replaceFile(job.destination, (handle) => writeAt(handle, content, 0));
+      await replaceFile(job.destination, (fd) => writeAt(fd, content, 0));
       this.#succeed(job);
     });
   }
@@ -183,12 +185,12 @@ class Download {
   }
 
   /** Gives a file that has the content already its date and mode. */
-  async #keep(job: Job): Promise<void> {
+  #keep(job: Job): void {
     const { path, before, modifiedMs, executable } = job.destination;
     if (before && modifiedMs !== undefined && modifiedMs !== modifiedMsOf(before))
-      await utimes(path, new Date(), secondsOf(modifiedMs)).catch(ignoreUnsupported);
+      wherePossible(() => utimesSync(path, new Date(), secondsOf(modifiedMs)));
     if (before && modeWith(before, executable) !== modeWith(before, undefined))
-      await chmod(path, modeWith(before, executable)).catch(ignoreUnsupported);
+      wherePossible(() => chmodSync(path, modeWith(before, executable)));
     this.outcome.files.set(job.path, job.file);
   }
 

@@ -1,5 +1,6 @@
 // The local folders of a download: safe names for the server's items, and durable entries.
-import { lstat, mkdir, readFile, realpath, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { utimesSync } from 'node:fs';
+import { lstat, mkdir, readFile, realpath, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 import { localError } from '../errors.js';
@@ -8,7 +9,7 @@ import { Pool } from '../pool.js';
 import { byParent } from '../snapshot.js';
 import type { DriveFile, Item } from '../types.js';
 import { below, type FolderOptions, type Outcome } from './outcome.js';
-import { ignoreAbsent, ignoreUnsupported, partialName, secondsOf, syncFolder } from './replace.js';
+import { ignoreAbsent, partialName, secondsOf, syncFolder, wherePossible } from './replace.js';
 
 const SYNCS_MAX = 16;
 const WINDOWS_DEVICE = /^(con|prn|aux|nul|conin\$|conout\$|clock\$|(com|lpt)[\d¹²³]) *(\.|$)/i;
@@ -123,7 +124,7 @@ export class LocalTree {
       await pool.add(async () => {
         const date = this.#created.get(folder);
         if (date !== undefined)
-          await utimes(folder, new Date(), secondsOf(date)).catch(ignoreUnsupported);
+          wherePossible(() => utimesSync(folder, new Date(), secondsOf(date)));
         await syncFolder(folder);
       });
     }

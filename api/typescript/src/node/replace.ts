@@ -1,12 +1,30 @@
 // Puts content in the place of a local file: atomically, durably, and only if no other program has
 // written to that file meanwhile.
-import type { BigIntStats } from 'node:fs';
-import { type FileHandle, lstat, open, rename, rm } from 'node:fs/promises';
+import {
+  type BigIntStats,
+  closeSync,
+  fchmodSync,
+  fchownSync,
+  fstatSync,
+  fsync,
+  futimesSync,
+  lstatSync,
+  openSync,
+  renameSync,
+  rmSync,
+  writev,
+  writevSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 
 import { IntegrityError } from '../errors.js';
 import { randomId } from '../transport.js';
-import { stampOf } from './sources.js';
+import { stampOf, SYNC_BYTES_MAX } from './sources.js';
+import { giveWay } from './turns.js';
+
+const fsyncAsync = promisify(fsync);
+const writevAsync = promisify(writev);
 
 /** A path to write, and what the file there is to be like. */
 export interface Destination {
@@ -25,12 +43,21 @@ export function ignoreAbsent(error: NodeJS.ErrnoException): undefined {
 }
 
 /** Some file systems store no times or modes, or cannot sync a directory. */
-export function ignoreUnsupported(error: NodeJS.ErrnoException): void {
+function ignoreUnsupported(error: NodeJS.ErrnoException): void {
   if (!['EPERM', 'EACCES', 'EINVAL', 'ENOSYS', 'ENOTSUP', 'EISDIR'].includes(error.code ?? ''))
     throw error;
 }
 
-export const statusOf = (path: string) => lstat(path, { bigint: true }).catch(ignoreAbsent);
+/** Returns the result of a call, or `undefined` if it is not supported. */
+export function wherePossible<T>(call: () => T): T | undefined {
+  try {
+    return call();
+  } catch (error) {
+    return void ignoreUnsupported(error as NodeJS.ErrnoException);
+  }
+}
+
+export const statusOf = (path: string) => lstatSync(path, { bigint: true, throwIfNoEntry: false });
 
 export function overwrittenError(path: string): IntegrityError {
   return new IntegrityError(`${path} changed during the download, and was not replaced.`);
@@ -52,59 +79,72 @@ export function modeWith(old: BigIntStats, executable: boolean | undefined): num
   return executable ? mode | 0o100 | ((mode & 0o044) >> 2) : mode & 0o666;
 }
 
-export async function writeAt(handle: FileHandle, pieces: Uint8Array[], offset: number) {
-  let written = pieces.length > 0 ? (await handle.writev(pieces, offset)).bytesWritten : 0;
-  // After a short write, the next one reports the cause.
-  for (const piece of pieces) {
-    for (let done = Math.min(written, piece.length); done < piece.length;)
-      done += (await handle.write(piece, done, piece.length - done, offset + done)).bytesWritten;
-    written = Math.max(written - piece.length, 0);
-    offset += piece.length;
+export async function writeAt(fd: number, pieces: Uint8Array[], offset: number): Promise<void> {
+  for (let rest = pieces, size; (size = rest.reduce((sum, { length }) => sum + length, 0)) > 0;) {
+    let written =
+      size <= SYNC_BYTES_MAX
+        ? writevSync(fd, rest, offset)
+        : (await writevAsync(fd, rest, offset)).bytesWritten;
+    if (written === size) return;
+    // After a short write, the next one reports the cause.
+    offset += written;
+    rest = rest.map((piece) => {
+      const done = Math.min(written, piece.length);
+      written -= done;
+      return piece.subarray(done);
+    });
   }
 }
 
 /** Calls `fill` with a temporary file, and renames that. `syncFolder` makes the name durable. */
 export async function replaceFile(
   { path, before, modifiedMs, executable }: Destination,
-  fill: (handle: FileHandle) => Promise<void>,
+  fill: (fd: number) => Promise<void>,
 ): Promise<void> {
+  await giveWay();
   const partial = join(dirname(path), partialName());
-  const handle = await open(partial, 'wx', before ? 0o600 : executable ? 0o777 : 0o666);
+  const fd = openSync(partial, 'wx', before ? 0o600 : executable ? 0o777 : 0o666);
   try {
-    await fill(handle);
-    if (modifiedMs !== undefined)
-      await handle.utimes(new Date(), secondsOf(modifiedMs)).catch(ignoreUnsupported);
-    if (before) await copyPermissions(before, modeWith(before, executable), handle);
-    await handle.sync();
-    await handle.close();
-    const after = await statusOf(path);
+    try {
+      await fill(fd);
+      if (modifiedMs !== undefined)
+        wherePossible(() => futimesSync(fd, new Date(), secondsOf(modifiedMs)));
+      if (before) copyPermissions(before, modeWith(before, executable), fd);
+      await fsyncAsync(fd);
+    } finally {
+      closeSync(fd);
+    }
+    const after = statusOf(path);
     if ((after && stampOf(after)) !== (before && stampOf(before))) throw overwrittenError(path);
-    await rename(partial, path);
+    renameSync(partial, path);
   } catch (error) {
-    await handle.close();
-    await rm(partial, { force: true });
+    rmSync(partial, { force: true });
     throw error;
   }
 }
 
 /** Makes the names in a folder durable. */
 export async function syncFolder(path: string): Promise<void> {
-  const handle = await open(path).catch(ignoreUnsupported);
-  if (!handle) return;
-  try {
-    await handle.sync().catch(ignoreUnsupported);
-  } finally {
-    await handle.close();
-  }
+  const fd = wherePossible(() => openSync(path, 'r'));
+  if (fd === undefined) return;
+  await fsyncAsync(fd)
+    .catch(ignoreUnsupported)
+    .finally(() => closeSync(fd));
 }
 
 /** Where the group cannot be kept, the mode is narrowed so that no user gains access. */
-async function copyPermissions(old: BigIntStats, mode: number, handle: FileHandle): Promise<void> {
+function copyPermissions(old: BigIntStats, mode: number, fd: number): void {
   if (process.platform === 'win32') return;
-  await handle.chown(-1, Number(old.gid)).catch(() => {});
-  const keepsGroup = (await handle.stat()).gid === Number(old.gid);
+  const changeOwner = (uid: number, gid: number) => {
+    try {
+      fchownSync(fd, uid, gid);
+    } catch {
+      // Only root may give a file away, or to a group that the caller is not in.
+    }
+  };
+  changeOwner(-1, Number(old.gid));
+  const keepsGroup = fstatSync(fd).gid === Number(old.gid);
   // The old group's members would count as others.
-  await handle.chmod(keepsGroup ? mode : mode & (0o700 | ((mode >> 3) & 0o007)));
-  // Only root may give a file away.
-  await handle.chown(Number(old.uid), -1).catch(() => {});
+  fchmodSync(fd, keepsGroup ? mode : mode & (0o700 | ((mode >> 3) & 0o007)));
+  changeOwner(Number(old.uid), -1);
 }

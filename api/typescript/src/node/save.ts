@@ -1,6 +1,6 @@
 // Downloads to disk that reuse the chunks of the file that they replace.
 import { createHash } from 'node:crypto';
-import { type FileHandle, realpath, stat } from 'node:fs/promises';
+import { realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 import { RemoteVersion } from '../download.js';
@@ -59,7 +59,7 @@ export async function download(
   const fileRoute = route`/files/${file}`;
   const named = absolute(path);
   const target = (await realpath(named).catch(ignoreAbsent)) ?? named;
-  const before = await statusOf(target);
+  const before = statusOf(target);
   if (before && !before.isFile())
     throw new TypeError(`${target} is not a regular file; pass the path of the file to write`);
   // This error names the missing directory. A later one would name the temporary file.
@@ -80,8 +80,8 @@ export function saveVersion(
   destination: Destination,
   report: (done: number) => void,
 ): Promise<void> {
-  return replaceFile(destination, async (handle) => {
-    const writer = new ChunkWriter(handle, report);
+  return replaceFile(destination, async (fd) => {
+    const writer = new ChunkWriter(fd, report);
     let missing = remote.manifest.chunks;
     report(0);
     if (destination.before?.size)
@@ -100,7 +100,7 @@ class ChunkWriter {
   #done = 0;
 
   constructor(
-    private readonly handle: FileHandle,
+    private readonly fd: number,
     private readonly report: (done: number) => void,
   ) {}
 
@@ -115,7 +115,7 @@ class ChunkWriter {
   }
 
   flush(): Promise<void> {
-    return writeAt(this.handle, this.#pieces.splice(0), this.#start);
+    return writeAt(this.fd, this.#pieces.splice(0), this.#start);
   }
 }
 

@@ -1,6 +1,7 @@
 // Lists a local folder for an upload.
 import { isUtf8 } from 'node:buffer';
-import { lstat, readdir } from 'node:fs/promises';
+import { type BigIntStats, lstatSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { localError } from '../errors.js';
@@ -8,8 +9,8 @@ import type { DriveFile, Written } from '../types.js';
 import type { Source } from '../upload/source.js';
 import { below, type FolderOptions, type Outcome } from './outcome.js';
 import { sourceOf, strictStampOf } from './sources.js';
+import { giveWay } from './turns.js';
 
-const STATS_MAX = 256;
 /** Partial downloads, and the trash and the filters of a synced folder. */
 const OWN_NAME = /^\.scaidrive-(.*\.part$|trash$|filters\.)/;
 /** The names that desktops, NFS and FUSE give to what the user has deleted. */
@@ -30,7 +31,7 @@ export async function listLocal(
   outcome: Outcome<Written<DriveFile>>,
   exclude: FolderOptions['exclude'],
 ): Promise<LocalItem[]> {
-  const inspect = async (bytes: Buffer): Promise<LocalItem | undefined> => {
+  const inspect = (bytes: Buffer): LocalItem | undefined => {
     const name = bytes.toString();
     const path = below(folder, name);
     const localPath = join(root, path);
@@ -38,8 +39,12 @@ export async function listLocal(
     const exact = isValid
       ? localPath
       : Buffer.concat([Buffer.from(join(root, folder, '/')), bytes]);
-    const status = await lstat(exact, { bigint: true }).catch((error: Error) => error);
-    if (status instanceof Error) return void outcome.fail(path, status);
+    let status: BigIntStats;
+    try {
+      status = lstatSync(exact, { bigint: true });
+    } catch (error) {
+      return void outcome.fail(path, error);
+    }
     if (exclude?.(path, status.isDirectory() ? 'folder' : 'file')) return;
     if (OWN_NAME.test(name)) outcome.skipped.set(path, 'it belongs to ScaiDrive');
     else if (DELETED_NAME.test(name)) outcome.skipped.set(path, 'it holds deleted content');
@@ -56,8 +61,10 @@ export async function listLocal(
     return [];
   });
   const items: LocalItem[] = [];
-  for (let first = 0; first < names.length; first += STATS_MAX)
-    for (const item of await Promise.all(names.slice(first, first + STATS_MAX).map(inspect)))
-      if (item) items.push(item);
+  for (const name of names) {
+    await giveWay();
+    const item = inspect(name);
+    if (item) items.push(item);
+  }
   return items;
 }

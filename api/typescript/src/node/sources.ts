@@ -1,15 +1,29 @@
 // Sources for uploads from files and streams.
 import { createHash } from 'node:crypto';
-import { type BigIntStats, constants } from 'node:fs';
+import {
+  type BigIntStats,
+  closeSync,
+  constants,
+  fstatSync,
+  openSync,
+  read,
+  readSync,
+} from 'node:fs';
 import { type FileHandle, open, realpath, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 
 import { randomId } from '../transport.js';
 import { changedError, type Source } from '../upload/source.js';
+import { giveWay } from './turns.js';
 
+/** Up to this size, content is read and written synchronously. */
+export const SYNC_BYTES_MAX = 256 << 10;
+
+const readAsync = promisify(read);
 const createChecksum = () => createHash('sha256');
 
 /** Returns a value that changes when a file is written or replaced. */
@@ -32,14 +46,26 @@ export function absolute(path: string | URL): string {
   throw new TypeError('the local path must be a file URL, or a string that is not empty');
 }
 
-async function readAt(handle: FileHandle, offset: number, length: number): Promise<Uint8Array> {
-  const bytes = Buffer.allocUnsafeSlow(length);
+/** Reads into the start of `bytes` from an offset of a file, and returns how much it got. */
+type ReadSome = (bytes: Uint8Array, offset: number) => number | Promise<number>;
+
+async function readAt(readSome: ReadSome, offset: number, length: number, spare?: Uint8Array) {
+  const bytes = spare ?? Buffer.allocUnsafeSlow(length);
   for (let done = 0; done < length;) {
-    const { bytesRead } = await handle.read(bytes, done, length - done, offset + done);
-    if (bytesRead === 0) throw changedError();
-    done += bytesRead;
+    const count = await readSome(bytes.subarray(done), offset + done);
+    if (count === 0) throw changedError();
+    done += count;
   }
   return bytes;
+}
+
+function openToRead(path: string): number {
+  try {
+    // If a pipe has taken the file's place, opening it must not wait for a writer.
+    return openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  } catch (error) {
+    throw (error as NodeJS.ErrnoException).code === 'ENOENT' ? changedError(error) : error;
+  }
 }
 
 /** Files such as those in `/proc` report a size of 0, although they have content. */
@@ -61,7 +87,7 @@ export async function fileSource(path: string | URL): Promise<Source> {
   const status = await stat(path, { bigint: true });
   if (!status.isFile())
     throw new TypeError(
-      `${String(path)} is not a regular file; for a folder use \`uploadFolder\`, and for a pipe \`streamSource\``,
+      `${String(path)} is not a regular file; use \`uploadFolder\` or \`streamSource\``,
     );
   const resolved = await realpath(path);
   if (status.size === 0n && (await hidesItsSize(resolved)))
@@ -72,18 +98,19 @@ export async function fileSource(path: string | URL): Promise<Source> {
 /** Returns the content that a file had at the time of `status`. */
 export function sourceOf(path: string, status: BigIntStats, stamp = stampOf): Source {
   const expected = stamp(status);
-  const read = async (offset: number, length: number) => {
-    // If a pipe has taken the file's place, opening it must not wait for a writer.
-    const flags = constants.O_RDONLY | constants.O_NONBLOCK;
-    const handle = await open(path, flags).catch((error: NodeJS.ErrnoException) => {
-      throw error.code === 'ENOENT' ? changedError(error) : error;
-    });
+  const read = async (offset: number, length: number, spare?: Uint8Array) => {
+    await giveWay();
+    const fd = openToRead(path);
     try {
-      const bytes = await readAt(handle, offset, length);
-      if (stamp(await handle.stat({ bigint: true })) !== expected) throw changedError();
+      const readSome: ReadSome =
+        length <= SYNC_BYTES_MAX
+          ? (bytes, at) => readSync(fd, bytes, 0, bytes.length, at)
+          : async (bytes, at) => (await readAsync(fd, bytes, 0, bytes.length, at)).bytesRead;
+      const bytes = await readAt(readSome, offset, length, spare);
+      if (stamp(fstatSync(fd, { bigint: true })) !== expected) throw changedError();
       return bytes;
     } finally {
-      await handle.close();
+      closeSync(fd);
     }
   };
   const modifiedAt = new Date(modifiedMsOf(status));
@@ -139,7 +166,9 @@ export async function streamSource(stream: ByteStream): Promise<SpooledSource> {
       size += part.length;
     }
     const file = handle ?? (await openUnnamedFile());
-    const read = (offset: number, length: number) => readAt(file, offset, length);
+    const readSome: ReadSome = async (bytes, at) =>
+      (await file.read(bytes, 0, bytes.length, at)).bytesRead;
+    const read: Source['read'] = (...range) => readAt(readSome, ...range);
     return { size, read, createChecksum, close: () => file.close() };
   } catch (error) {
     await handle?.close();

@@ -1,6 +1,7 @@
 // Uploads of a local folder with everything below it.
 import { stat } from 'node:fs/promises';
 
+import { collect } from '../listings.js';
 import { clashes, portableKey } from '../names.js';
 import { acceptOnly } from '../options.js';
 import { route } from '../places.js';
@@ -17,16 +18,18 @@ import {
 } from '../upload/many.js';
 import { Tally } from '../upload/options.js';
 import { hasContent, type Source } from '../upload/source.js';
-import { ignoreHidden, Tree } from '../upload/tree.js';
+import { ignoreHidden } from '../upload/tree.js';
 import { type FolderOptions, type FolderResult, Outcome } from './outcome.js';
 import { hashOf } from './save.js';
-import { listLocal, type LocalItem } from './scan.js';
+import { listLocal } from './scan.js';
 import { absolute } from './sources.js';
 
 export interface UploadFolderOptions extends FolderOptions {
   /** With `false`, a file that the server has with other content fails, and gets no version. */
   overwrite?: boolean;
 }
+
+type Policy = Schemas['NamePolicyName'];
 
 interface Planned extends Upload {
   content: Source;
@@ -57,13 +60,20 @@ export async function uploadFolder(
   return new FolderUpload(transport, shareId, folderId, options).run(root);
 }
 
+/** A caller who can read only a folder of the share learns the policy from that folder. */
+async function namePolicy(transport: Transport, shareId: string): Promise<Policy> {
+  const share = await transport.json<Share>('GET', route`/shares/${shareId}`).catch(ignoreHidden);
+  if (share) return share.settings.name_policy;
+  const shared = collect<Schemas['SharedItem']>(transport, '/users/me/shared-items', 'items');
+  const item = (await shared.catch(ignoreHidden))?.find(({ share_id }) => share_id === shareId);
+  return item?.name_policy ?? 'portable';
+}
+
 class FolderUpload {
   readonly #outcome = new Outcome<Written<DriveFile>>();
   readonly #tally: Tally;
   readonly #files: Planned[] = [];
   readonly #emptyFolders: EmptyFolder[] = [];
-  /** Unknown if the caller can see only a folder of the share. */
-  #policy: Schemas['NamePolicyName'] | undefined;
   /** Whether the tenant may have lost content, which an upload repairs. */
   #mayBeLost = true;
 
@@ -78,12 +88,11 @@ class FolderUpload {
 
   async run(root: string): Promise<FolderResult<Written<DriveFile>>> {
     const { transport, shareId, folderId } = this;
-    const [share, items = []] = await Promise.all([
-      transport.json<Share>('GET', route`/shares/${shareId}`).catch(ignoreHidden),
+    const [policy, items = []] = await Promise.all([
+      namePolicy(transport, shareId),
       wholeSnapshot(transport, shareId, folderId).catch(ignoreHidden),
     ]);
-    this.#policy = share?.settings.name_policy;
-    await this.#plan(root, byParent(items));
+    await this.#plan(root, byParent(items), policy);
     for (const { content } of this.#files) this.#tally.total += content.size;
     this.#tally.add(0);
     const batch = new Batch(transport, shareId, folderId, this.#tally);
@@ -93,10 +102,13 @@ class FolderUpload {
     return this.#outcome.finish();
   }
 
-  async #plan(root: string, children: Map<string | undefined, Item[]>): Promise<void> {
+  async #plan(
+    root: string,
+    children: Map<string | undefined, Item[]>,
+    policy: Policy,
+  ): Promise<void> {
     const outcome = this.#outcome;
-    const keyOf = ({ name }: { name: string }) =>
-      this.#policy === 'any' ? name : portableKey(name);
+    const keyOf = ({ name }: { name: string }) => (policy === 'any' ? name : portableKey(name));
     const folders = [{ path: '', isNew: false, remote: children.get(this.folderId) ?? [] }];
     for (const { path: folder, isNew, remote } of folders) {
       this.transport.options.signal?.throwIfAborted();
@@ -108,11 +120,10 @@ class FolderUpload {
       }
       if (isNew && local.size === 0 && !outcome.errors.has(folder))
         this.#emptyFolders.push({ path: `${folder}/` });
-      const byName = new Map(remote.map((item) => [item.name, item]));
       const byKey = new Map(remote.map((item) => [keyOf(item), item]));
       for (const item of local) {
-        const { path, name, source: content } = item;
-        const found = byName.get(name) ?? (await this.#confirm(item, byKey.get(keyOf(item))));
+        const { path, source: content } = item;
+        const found = byKey.get(keyOf(item));
         if (content) {
           const existing = found?.type === 'file' ? found : undefined;
           this.#files.push({ path, content, existing });
@@ -121,13 +132,6 @@ class FolderUpload {
         else folders.push({ path, isNew: true, remote: [] });
       }
     }
-  }
-
-  /** Returns an item whose name has another spelling, if the share takes both for the same. */
-  async #confirm({ path }: LocalItem, alike: Item | undefined): Promise<Item | undefined> {
-    if (!alike || this.#policy) return alike;
-    const id = await new Tree(this.transport, this.shareId).lookUp(this.folderId, path);
-    return id === alike.id ? alike : undefined;
   }
 
   /**

@@ -116,8 +116,12 @@ export async function* readGroups(
   const { blockBytes = source.blob ? GROUP_BYTES : BLOCK_BYTES } = options;
   if (source.size === 0) return;
   // Reads overlap by the largest chunk, so that none has to wait for a boundary.
+  const spares: Uint8Array[] = [];
   const readBlock = (start: number) => {
-    const pending = source.read(start, Math.min(blockBytes + CHUNK_MAX, source.size - start));
+    const length = Math.min(blockBytes + CHUNK_MAX, source.size - start);
+    const turn = (start / blockBytes) % 2;
+    const spare = source.blob ? undefined : (spares[turn] ??= new Uint8Array(length));
+    const pending = source.read(start, length, spare?.subarray(0, length));
     // A failure is thrown when the block is needed.
     pending.catch(() => {});
     return pending;

@@ -23,7 +23,7 @@ import type { Chunker } from './chunker.js';
 import { concat } from './delta.js';
 import { formatTime, type Progress, Tally, type TransferOptions } from './options.js';
 import { uploadTo } from './session.js';
-import { type Content, hasContent, hashPart, type Source, toSource } from './source.js';
+import { type Content, hasContent, hashPart, readInto, type Source, toSource } from './source.js';
 import { Tree } from './tree.js';
 
 const SMALL_FILE_BYTES = 4 << 20;
@@ -278,7 +278,8 @@ export class Batch {
     const item = { path, folder_id: this.folderId, attributes, ...fieldsOf(entry, source) };
     const { length } = JSON.stringify(item);
     // This is a copy, so an iterator may fill the same buffer again.
-    const content = new Uint8Array(await source.read(0, source.size));
+    const content = new Uint8Array(source.size);
+    await readInto(source, 0, content);
     const checksum = await hashPart(source, content);
     this.#queue.files.push({ file: { ...item, content }, checksum });
     this.#queue.bytes += source.size;

@@ -6,17 +6,21 @@ import {
   RateLimitedError,
   UnavailableError,
 } from '../errors.js';
+import { defaultFetch, type Fetch } from '../fetch.js';
 import { Pool } from '../pool.js';
 import type { SendOptions, Transport } from '../transport.js';
 import type { Schemas } from '../types.js';
 import type { BaseVersion, Frame } from './base.js';
-import { adjacentRuns } from './chunker.js';
+import { adjacentRuns, CHUNK_MIN } from './chunker.js';
 import { concat, DeltaEncoder, pack } from './delta.js';
-import { changedError, type Source } from './source.js';
+import { changedError, readInto, type Source } from './source.js';
 
 /** Slices of a blob stay outside the page's memory. Other bodies are copied several times. */
 const BLOB_REQUEST_BYTES = 16 << 20;
 const REQUEST_BYTES = 4 << 20;
+const HEADER_BYTES = 8;
+/** Enough for a request of the smallest chunks. */
+const HEADERS_BYTES = HEADER_BYTES * (REQUEST_BYTES / CHUNK_MIN + 1);
 const REQUESTS_MAX = 4;
 const SIGNED_BLOCKS_MAX = 8192;
 /** A delta fails while the server cannot read the base version. Plain chunks do not. */
@@ -33,6 +37,8 @@ const sizeOf = (frames: Frame[]) => frames.reduce((sum, { size }) => sum + size,
 export class Sender {
   readonly #requests = new Pool(REQUESTS_MAX);
   readonly #transport: Transport;
+  /** The memory of finished requests. Allocating it for each one keeps the collector busy. */
+  readonly #spares: ArrayBufferLike[] = [];
 
   /** `onBytes` receives each change in the number of bytes sent. A retry makes it negative. */
   constructor(
@@ -42,7 +48,10 @@ export class Sender {
     private readonly base: BaseVersion | undefined,
     private readonly onBytes: (bytes: number) => void,
   ) {
-    this.#transport = transport.with({ signal: this.#requests.signal });
+    const { fetch: send = defaultFetch } = transport.options;
+    // Node.js copies each body for a redirect, unless that is an error. A session has none.
+    const fetch: Fetch = (url, init) => send(url, { ...init, redirect: 'error' });
+    this.#transport = transport.with({ fetch, signal: this.#requests.signal });
   }
 
   /** Starts to send the frames. It waits while too many requests are open. */
@@ -98,11 +107,12 @@ export class Sender {
         beforeAttempt,
         onUploadProgress,
       });
-      if (!rejected?.error) return;
+      if (!rejected?.error) break;
       const error = errorFromResult(rejected.error);
       if (error.code === 'CHECKSUM_MISMATCH') throw changedError(error);
       await this.#transport.pause(attempt, error);
     }
+    if (body instanceof Uint8Array) this.#spares.push(body.buffer);
   }
 
   async #body(frames: Frame[]): Promise<Blob | Uint8Array> {
@@ -114,8 +124,30 @@ export class Sender {
       ]);
       return new Blob(parts);
     }
-    const contents = await this.#read(frames);
-    return concat(contents.flatMap(([{ index, size }, content]) => [pack(index, size), content]));
+    const length = sizeOf(frames) + HEADER_BYTES * frames.length;
+    const spare = this.#spares.pop();
+    const room = Math.max(length, Math.min(this.source.size, REQUEST_BYTES) + HEADERS_BYTES);
+    const body = new Uint8Array(
+      spare && spare.byteLength >= length ? spare : new ArrayBuffer(room),
+      0,
+      length,
+    );
+    let end = 0;
+    for (const run of adjacentRuns(frames)) {
+      // One read puts a run behind the space for its headers, and each chunk then moves forward.
+      let from = end + HEADER_BYTES * run.length;
+      await readInto(
+        this.source,
+        (run[0] as Frame).offset,
+        body.subarray(from, from + sizeOf(run)),
+      );
+      for (const { index, size } of run) {
+        body.set(pack(index, size), end);
+        body.copyWithin(end + HEADER_BYTES, from, (from += size));
+        end += HEADER_BYTES + size;
+      }
+    }
+    return body;
   }
 
   /** Returns each frame with its bytes. Adjacent frames share a read. */

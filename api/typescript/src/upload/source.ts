@@ -6,8 +6,11 @@ import { sha256 } from './sha256.js';
 /** Content of a known size. An upload reads each part once to hash it, and once to send it. */
 export interface Source {
   readonly size: number;
-  /** Returns exactly `length` bytes. Calls may overlap. */
-  read(offset: number, length: number): Promise<Uint8Array>;
+  /**
+   * Returns exactly `length` bytes. Calls may overlap. To save an allocation, it may fill and
+   * return `spare`, which has that length.
+   */
+  read(offset: number, length: number, spare?: Uint8Array): Promise<Uint8Array>;
   /** The same content. A browser sends its slices without loading them into the page's memory. */
   readonly blob?: Blob;
   /** When the content was last changed. An upload stores it, unless it has `clientModifiedAt`. */
@@ -72,8 +75,8 @@ function adapt(content: Content): Source {
 /** Returns a source that throws instead of returning too few or too many bytes. */
 export function toSource(content: Content): Source {
   const source = adapt(content);
-  const read = async (offset: number, length: number) => {
-    const bytes = await source.read(offset, length);
+  const read = async (offset: number, length: number, spare?: Uint8Array) => {
+    const bytes = await source.read(offset, length, spare);
     if (!(bytes instanceof Uint8Array)) throw new TypeError('`read` must return a Uint8Array');
     if (bytes.length !== length) throw changedError();
     return bytes;
@@ -81,6 +84,12 @@ export function toSource(content: Content): Source {
   const createChecksum = source.createChecksum?.bind(source);
   const { size, blob, modifiedAt, executable } = source;
   return { size, blob, read, createChecksum, modifiedAt, executable };
+}
+
+/** Fills `target` with the bytes from `offset`. */
+export async function readInto(source: Source, offset: number, target: Uint8Array): Promise<void> {
+  const bytes = await source.read(offset, target.length, target);
+  if (bytes !== target) target.set(bytes);
 }
 
 /** Returns the SHA-256 of bytes of a source. Its own function needs no copy of them. */
