@@ -81,6 +81,19 @@ impl Computer {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn get_reports_a_readable_file_in_an_unreadable_folder() {
+    let share = Share::new().await;
+    ["d/open/a", "d/closed/b"].iter().for_each(|path| share.write(path, b"x"));
+    let id = share.find("d/closed/b");
+    share.deny_for("d/closed", "READ", Some("this_only"));
+    let computer = Computer::new(&share, MachineOptions::default());
+    let problems = computer.get().await;
+    assert_eq!(computer.files(), ["d/open/a"]);
+    assert_eq!(problems.len(), 1, "{problems:?}");
+    assert!(format!("{:?}", problems[0].hint).contains(&id));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn folders_that_only_apfs_equates_are_never_merged() {
     let share = Share::new().await;
     share.write("d/Straße/a", b"a");

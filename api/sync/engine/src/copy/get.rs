@@ -247,6 +247,7 @@ async fn fetch_folder(
             items.push(item);
         }
     }
+    problems.extend(in_hidden_folders(&items, folder_id.as_deref()));
     let refused = refuse_clashes(engine, &items, target, problems);
     let mut folders: BTreeMap<Option<String>, PathBuf> =
         BTreeMap::from([(folder_id.clone(), target.to_owned())]);
@@ -297,6 +298,27 @@ async fn fetch_folder(
     Ok(())
 }
 
+/// Reports the readable items in folders that the user may not read. They have no local path.
+fn in_hidden_folders(items: &[Item], top: Option<&str>) -> Vec<Failure> {
+    let folders = items.iter().filter(|item| matches!(item, Item::Folder(_)));
+    let known = BTreeSet::from_iter(folders.map(|folder| Some(folder.id())).chain([top]));
+    let report = |item: &Item| {
+        let (parent, path) = parent_and_path(item);
+        (Some(item.id()) != top && !known.contains(&parent.as_deref())).then(|| {
+            Failure::new(Exit::NotAllowed, format!("{path}: you may not read its folder"))
+                .hint(format!("download it by its id: scaidrive get -r {}", item.id()))
+        })
+    };
+    items.iter().filter_map(report).collect()
+}
+
+fn parent_and_path(item: &Item) -> (&Option<String>, &String) {
+    match item {
+        Item::File(file) => (&file.folder_id, &file.path),
+        Item::Folder(folder) => (&folder.parent_id, &folder.path),
+    }
+}
+
 /// Gives each new folder the time of the newest file in it, as sync does.
 fn date_folders(host: &Host, created: &BTreeSet<PathBuf>, files: &[PathBuf]) {
     let mut newest = BTreeMap::new();
@@ -321,10 +343,7 @@ fn refuse_clashes(
 ) -> BTreeSet<String> {
     let groups = |folding: Folding| {
         clashes::groups(items.iter().map(|item| {
-            let (parent, path) = match item {
-                Item::File(file) => (&file.folder_id, &file.path),
-                Item::Folder(folder) => (&folder.parent_id, &folder.path),
-            };
+            let (parent, path) = parent_and_path(item);
             ((parent, folding.key(item.name())), (item.id().to_owned(), path.clone()))
         }))
     };
