@@ -6,6 +6,7 @@ mod backup_memory;
 mod bandwidth;
 mod baseline;
 mod black_box;
+mod breadth;
 pub(crate) mod client;
 mod cluster;
 pub(crate) mod data;

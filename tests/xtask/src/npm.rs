@@ -36,9 +36,24 @@ pub(crate) fn check(project: &Project, arguments: &[String]) -> Result<(), Failu
         .env("SCAIDRIVE_TEST_REGISTRY", "1"))
 }
 
-fn npm(project: &Project, arguments: &[&str]) -> Command {
-    let mut command = Command::new("npm");
-    workspace::add_test_tools(project, &mut command);
-    command.args(arguments).current_dir(project.root.join(FOLDER));
+/// Compiles the package into its `dist` folder. Its tools must be installed.
+pub(crate) fn build(project: &Project) -> Result<(), Failure> {
+    run_quietly(&mut npm(project, &["run", "build"]))
+}
+
+/// Returns Node.js in the package's folder, where a script can import the package by its name.
+pub(crate) fn node(project: &Project) -> Command {
+    in_package(project, "node")
+}
+
+pub(crate) fn npm(project: &Project, arguments: &[&str]) -> Command {
+    let mut command = in_package(project, "npm");
+    command.args(arguments);
+    command
+}
+
+fn in_package(project: &Project, program: &str) -> Command {
+    let mut command = Command::new(program);
+    workspace::add_test_tools(project, &mut command).current_dir(project.root.join(FOLDER));
     command
 }

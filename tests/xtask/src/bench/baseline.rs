@@ -61,7 +61,7 @@ pub(crate) fn rsync_url(port: u16, path: &str) -> String {
     format!("rsync://127.0.0.1:{port}/bench/{path}")
 }
 
-/// An rsync daemon with one writable module, `bench`; ends when dropped.
+/// An rsync daemon with one writable module, `bench`, or rclone's WebDAV server; ends when dropped.
 pub(crate) struct Daemon {
     child: Child,
     pub(crate) port: u16,
@@ -79,10 +79,26 @@ impl Daemon {
         command
             .args(["--daemon", "--no-detach", "--address=127.0.0.1"])
             .arg(format!("--port={port}"))
-            .arg(format!("--config={}", config.display()))
+            .arg(format!("--config={}", config.display()));
+        Self::spawn(&mut command, port, "starting rsync (apt install rsync)")
+    }
+
+    /// Serves the folder `scratch/webdav` with rclone.
+    pub(crate) fn start_webdav(scratch: &Path) -> Result<Self, Failure> {
+        let (folder, port) = (scratch.join("webdav"), free_port()?);
+        fs::create_dir_all(&folder).map_err(Failure::file(&folder))?;
+        let mut command = Command::new("rclone");
+        command.args(["serve", "webdav", "--quiet", "--config", ""]).arg(folder);
+        command.arg(format!("--addr=127.0.0.1:{port}"));
+        Self::spawn(&mut command, port, "starting rclone (apt install rclone)")
+    }
+
+    fn spawn(command: &mut Command, port: u16, what: &str) -> Result<Self, Failure> {
+        let child = command
             .stdin(Stdio::null())
-            .stdout(Stdio::null());
-        let child = command.spawn().map_err(Failure::io("starting rsync (apt install rsync)"))?;
+            .stdout(Stdio::null())
+            .spawn()
+            .map_err(Failure::io(what))?;
         let daemon = Self { child, port };
         daemon.wait_until_it_listens()?;
         Ok(daemon)
@@ -96,7 +112,7 @@ impl Daemon {
                 Err(_) if start.elapsed() < Duration::from_secs(10) => {
                     std::thread::sleep(Duration::from_millis(20));
                 }
-                Err(error) => return Err(Failure::io("the rsync daemon")(error)),
+                Err(error) => return Err(Failure::io("the baseline's server")(error)),
             }
         }
     }

@@ -14,17 +14,21 @@ use crate::project::{describe, output};
 use super::process::{self, RESIDENT_PEAK};
 use super::row::Figure;
 
-const USER: &str = "bench@example.org";
+pub(super) const USER: &str = "bench@example.org";
 
 /// A single node with a fresh data directory. It is killed when dropped.
 pub(crate) struct Node {
     running: Running,
     binaries: PathBuf,
     data: PathBuf,
+    settings: Settings,
     /// The time until it was ready.
     pub(crate) started: Figure,
     pub(crate) token: String,
 }
+
+/// Environment variables of a node, by name.
+type Settings = &'static [(&'static str, &'static str)];
 
 /// The process of a node; ends when dropped.
 pub(crate) struct Running {
@@ -85,10 +89,28 @@ pub(crate) fn bytes_on_disk(folders: &[PathBuf]) -> Result<u64, Failure> {
 
 impl Node {
     pub(crate) fn start(binaries: &Path, scratch: &Path) -> Result<Self, Failure> {
+        Self::start_with(binaries, scratch, &[])
+    }
+
+    pub(crate) fn start_with(
+        binaries: &Path,
+        scratch: &Path,
+        settings: Settings,
+    ) -> Result<Self, Failure> {
         let data = scratch.join("node");
-        let (running, started) = Running::start(binaries, &data, &Addresses::any())?;
+        let (running, started) = Self::serve(binaries, &data, settings)?;
         let token = token(binaries, &data)?;
-        Ok(Self { running, binaries: binaries.to_owned(), data, started, token })
+        Ok(Self { running, binaries: binaries.to_owned(), data, settings, started, token })
+    }
+
+    fn serve(
+        binaries: &Path,
+        data: &Path,
+        settings: Settings,
+    ) -> Result<(Running, Figure), Failure> {
+        let mut command = order(binaries, "serve", data, &Addresses::any());
+        command.envs(settings.iter().copied());
+        Running::spawn(command)
     }
 
     pub(crate) fn url(&self) -> &str {
@@ -114,8 +136,7 @@ impl Node {
 
     pub(crate) fn kill_and_start(&mut self) -> Result<(), Failure> {
         self.running.end();
-        (self.running, self.started) =
-            Running::start(&self.binaries, &self.data, &Addresses::any())?;
+        (self.running, self.started) = Self::serve(&self.binaries, &self.data, self.settings)?;
         self.token = token(&self.binaries, &self.data)?;
         Ok(())
     }
@@ -230,9 +251,13 @@ impl Client {
         Self { program: binaries.join("scaidrive"), home, settings }
     }
 
-    fn command(&self, arguments: &[&str]) -> Result<Command, Failure> {
+    pub(super) fn command(&self, arguments: &[&str]) -> Result<Command, Failure> {
+        self.command_without_json(&[arguments, &["--json"]].concat())
+    }
+
+    pub(super) fn command_without_json(&self, arguments: &[&str]) -> Result<Command, Failure> {
         let mut command = self.in_home(&self.program)?;
-        command.args(arguments).arg("--json");
+        command.args(arguments);
         command.envs(self.settings.iter().map(|(name, value)| (*name, value.as_str())));
         Ok(command)
     }
@@ -285,7 +310,7 @@ impl Client {
         Ok(Transfer { sent: bytes("sent_bytes")?, received: bytes("received_bytes")?, took })
     }
 
-    fn sync_command(&self, folder: &Path, remote: &str) -> Result<Command, Failure> {
+    pub(super) fn sync_command(&self, folder: &Path, remote: &str) -> Result<Command, Failure> {
         fs::create_dir_all(folder).map_err(Failure::file(folder))?;
         let folder = folder.to_string_lossy();
         self.command(&["sync", &folder, remote, "--once", "--no-default-excludes"])
@@ -313,7 +338,8 @@ impl Client {
         Self::measure(self.command(arguments)?)
     }
 
-    fn measure(mut command: Command) -> Result<(Figure, Figure), Failure> {
+    /// Runs any program, and returns its time and its peak memory.
+    pub(super) fn measure(mut command: Command) -> Result<(Figure, Figure), Failure> {
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
         let start = Instant::now();
         let child = command.spawn().map_err(Failure::io(describe(&command)))?;

@@ -28,6 +28,8 @@ pub(crate) struct Sizes {
     pub(crate) many_files: u64,
     /// Megabytes of the source tree.
     pub(crate) tree_megabytes: u64,
+    /// Files of the large tree in `breadth`.
+    pub(crate) breadth_files: u64,
     /// Raft commits per round.
     pub(crate) commits: u64,
     /// Messages between nodes, in one round.
@@ -52,6 +54,7 @@ impl Sizes {
             headers: 1_000 / by,
             many_files: 1_000_000 / by,
             tree_megabytes: (200 / by).max(1),
+            breadth_files: 20_000 / by,
             commits: 30_000 / by,
             messages: (250 / by).max(50),
             idle_seconds: (60 / by).max(10),

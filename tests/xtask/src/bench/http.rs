@@ -143,6 +143,14 @@ impl Connection {
     }
 }
 
+/// Returns a quiet `curl` that sends a token, and fails on an error status.
+pub(super) fn curl(token: &str) -> Command {
+    let mut curl = Command::new("curl");
+    curl.args(["--disable", "--silent", "--show-error", "--fail", "--noproxy", "*"]);
+    curl.args(["--oauth2-bearer", token]);
+    curl
+}
+
 pub(crate) struct Response {
     status: u16,
     pub(crate) body: Vec<u8>,

@@ -17,6 +17,8 @@ use super::row::{Figure, Row};
 
 use account::{Account, URL_VARIABLE};
 
+pub(super) use account::sync_command;
+
 const HEADERS: &str = "/usr/include";
 /// The remote folders, for the headers and for the large file.
 const FOLDERS: [&str; 2] = ["small", "large"];

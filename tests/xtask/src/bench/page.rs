@@ -43,6 +43,7 @@ const SUBJECTS: &[(&str, &str)] = &[
     ("antivirus", "The growth of a node's memory while `clamd` scans five files of 1 GiB."),
     ("import", "Importing 100,000 source files, again without changes, and 1,000,000 items."),
     ("nextcloud", "Syncing 1,000 headers, 500 MB and a 2 MB edit, against your own Nextcloud."),
+    ("breadth", "CPU time of each feature and interface, with up to 20,000 files or 1 GB."),
     ("hashing", "SHA-256 of 1 GiB in chunks of 64 to 448 KiB, 32 at a time, on one core."),
     ("commits", "Creating folders on three nodes, over one connection and over 64."),
     ("cluster-large", "Uploading and downloading 1 GiB on three nodes: time, memory and space."),
@@ -69,7 +70,7 @@ const SUBJECTS: &[(&str, &str)] = &[
 ];
 
 /// The variables that change a size, without their prefix. A section's command shows those set.
-const SIZE_VARIABLES: [&str; 9] = [
+const SIZE_VARIABLES: [&str; 11] = [
     "BENCH_ROUNDS",
     "TREE_MB",
     "SCALE_FILES",
@@ -79,6 +80,8 @@ const SIZE_VARIABLES: [&str; 9] = [
     "OPERATIONS_FILES",
     "OPERATIONS_PARTS",
     "ROUND_TRIP_SAMPLES",
+    "BREADTH_FILES",
+    "BREADTH_ROWS",
 ];
 
 /// Returns the sentence that names the commit, the profile and the machine of this run.

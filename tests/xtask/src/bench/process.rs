@@ -51,10 +51,14 @@ pub(super) fn usage(pid: u32) -> Result<Usage, Failure> {
     })
 }
 
-fn parse_usage(stat: &str, io: &str) -> Option<Usage> {
+/// Returns a field of `/proc/PID/stat` by its number in proc(5).
+fn stat_field(stat: &str, number: usize) -> Option<f64> {
     // The second field is the program's name in parentheses, which may have anything in it.
-    let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
-    let ticks = |field: usize| fields.get(field - 3)?.parse::<f64>().ok();
+    stat.rsplit_once(')')?.1.split_whitespace().nth(number - 3)?.parse().ok()
+}
+
+fn parse_usage(stat: &str, io: &str) -> Option<Usage> {
+    let ticks = |number| stat_field(stat, number);
     let written = io.lines().find_map(|line| line.strip_prefix("write_bytes: "))?;
     Some(Usage {
         cpu_seconds: (ticks(14)? + ticks(15)? + ticks(16)? + ticks(17)?) / TICKS_PER_SECOND,
@@ -79,6 +83,47 @@ pub(super) fn cpu_time(pid: u32) -> Result<Duration, Failure> {
         return Err(Failure::io(format!("CPU time of {pid}"))(std::io::Error::last_os_error()));
     }
     Ok(Duration::new(time[0] as u64, time[1] as u32))
+}
+
+/// Returns the CPU time of a process and of all its descendants, whether they have ended or not.
+pub(super) fn family_seconds(pid: u32) -> Result<f64, Failure> {
+    let entries = fs::read_dir("/proc").map_err(Failure::io("/proc"))?.flatten();
+    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    let describe = |pid: u32| {
+        let stat = read(pid, "stat").ok()?;
+        let field = |number| stat_field(&stat, number);
+        Some((pid, field(4)? as u32, (field(16)? + field(17)?) / TICKS_PER_SECOND))
+    };
+    let all: Vec<(u32, u32, f64)> = pids.filter_map(describe).collect();
+    let (mut seconds, mut parents) = (cpu_time(pid)?.as_secs_f64(), vec![pid]);
+    while let Some(current) = parents.pop() {
+        for &(pid, parent, ended_children) in &all {
+            if pid == current {
+                seconds += ended_children;
+            } else if parent == current {
+                // A child that has just ended is in its parent's sum next time.
+                seconds += cpu_time(pid).unwrap_or_default().as_secs_f64();
+                parents.push(pid);
+            }
+        }
+    }
+    Ok(seconds)
+}
+
+/// Returns the exact CPU time of the programs that this process has run to their end.
+#[allow(unsafe_code, reason = "/proc has this sum only in ticks, which are longer than a command")]
+pub(super) fn ended_children_seconds() -> Result<f64, Failure> {
+    unsafe extern "C" {
+        fn getrusage(who: c_int, usage: *mut [c_long; 18]) -> c_int;
+    }
+    const CHILDREN: c_int = -1;
+    let mut usage = [0; 18];
+    // SAFETY: `usage` has the layout of a `rusage`, and the call writes nothing else.
+    if unsafe { getrusage(CHILDREN, &raw mut usage) } != 0 {
+        return Err(Failure::io("CPU time of programs")(std::io::Error::last_os_error()));
+    }
+    // It starts with the user time and the system time, each in seconds and microseconds.
+    Ok((usage[0] + usage[2]) as f64 + (usage[1] + usage[3]) as f64 / 1e6)
 }
 
 /// Returns the disk space of a process's open files that have no name, which `du` cannot see.
@@ -191,5 +236,23 @@ mod tests {
         assert!(cpu_time(std::process::id()).is_ok() && cpu_time(1 << 23).is_err());
         let sampled = sample_memory(&[std::process::id()], RESIDENT, || 7);
         assert!(matches!(sampled, (7, Figure::Bytes(1..))));
+    }
+
+    #[test]
+    fn the_time_of_a_family_includes_a_running_child() {
+        use std::io::{BufRead, BufReader};
+        use std::process::Stdio;
+
+        // The inner shell works more than the outer one, prints its id, and ends with its input.
+        let inner = "i=0; while [ $i -lt 10000 ]; do i=$((i + 1)); done; echo $$; read line";
+        let mut shell = Command::new("sh");
+        shell.args(["-c", r#"sh -c "$0"; true"#, inner]);
+        let mut parent = shell.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let child = BufReader::new(parent.stdout.take().unwrap()).lines().next().unwrap().unwrap();
+        let of_child = cpu_time(child.parse().unwrap()).unwrap().as_secs_f64();
+        assert!(family_seconds(parent.id()).unwrap() > of_child);
+        let before = ended_children_seconds().unwrap();
+        parent.wait().unwrap();
+        assert!(ended_children_seconds().unwrap() > before);
     }
 }

@@ -46,6 +46,7 @@ pub(super) const SCENARIOS: &[(&str, Scenario)] = &[
     ("antivirus", |it| super::antivirus::rows(it.binaries, it.scratch, it.sizes)),
     ("import", |it| super::import::rows(it.binaries, it.scratch, it.sizes)),
     ("nextcloud", |it| super::nextcloud::rows(it.binaries, it.scratch, it.sizes)),
+    ("breadth", super::breadth::rows),
 ];
 
 /// A node's memory budgets during ten large uploads, and just after its start.

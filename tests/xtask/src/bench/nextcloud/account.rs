@@ -89,20 +89,26 @@ impl Account {
         Err(Failure::Output { from: format!("{method} {url}"), wanted, got })
     }
 
-    /// Syncs a folder once, and returns the time. The user's own client settings are not read.
+    /// Syncs a folder once, and returns the time.
     pub(super) fn sync(&self, home: &Path, folder: &Path, remote: &str) -> Result<Figure, Failure> {
-        let mut command = Command::new("nextcloudcmd");
-        // Its full log would slow the client, and `--silent` would hide why a sync failed.
-        command.env("QT_LOGGING_RULES", "*.debug=false;*.info=false");
-        command.args(["--user", &self.user, "--path", remote]);
-        command.arg(folder).arg(&self.url).env("HOME", home);
-        for name in ["XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_CACHE_HOME"] {
-            command.env_remove(name);
-        }
+        let mut command = sync_command(home, &self.user, remote);
+        command.arg(folder).arg(&self.url);
         let start = Instant::now();
         output_with_input(&mut command, &self.password)?;
         Ok(Figure::Seconds(start.elapsed().as_secs_f64()))
     }
+}
+
+/// Returns `nextcloudcmd` without its folder and URL. The user's own client settings are not read.
+pub(in crate::bench) fn sync_command(home: &Path, user: &str, remote: &str) -> Command {
+    let mut command = Command::new("nextcloudcmd");
+    // Its full log would slow the client, and `--silent` would hide why a sync failed.
+    command.env("QT_LOGGING_RULES", "*.debug=false;*.info=false");
+    command.args(["--user", user, "--path", remote]).env("HOME", home);
+    for name in ["XDG_CONFIG_HOME", "XDG_DATA_HOME", "XDG_CACHE_HOME"] {
+        command.env_remove(name);
+    }
+    command
 }
 
 /// After a query or a fragment, the new folder's name would not be part of the request's path.
