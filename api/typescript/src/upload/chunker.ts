@@ -37,7 +37,7 @@ function highHash(gear: Gear, bytes: Uint8Array, last: number): number {
 
 /**
  * Returns the first offset from `start` at which the lower half of the hash matches a mask, or
- * `limit`. It takes four bytes in each step, which halves the time.
+ * `limit`. It skips four bytes in each step until they hold a match.
  */
 function findCandidate(
   table: Int32Array,
@@ -46,20 +46,24 @@ function findCandidate(
   limit: number,
   mask: number,
 ) {
+  // Each `| 0` lets the compiler keep a number in an integer register.
+  const lastWord = (limit - 4) | 0;
+  const bits = mask | 0;
   let hash = 0;
   // The lower half depends on the last 32 bytes only.
-  let at = Math.max(CHUNK_MIN, start - 32);
+  let at = Math.max(CHUNK_MIN, start - 32) | 0;
   for (; at < start; at++) hash = ((hash << 1) + (table[view.getUint8(at)] as number)) | 0;
-  for (; at + 4 <= limit; at += 4) {
+  for (; at <= lastWord; at = (at + 4) | 0) {
     const word = view.getInt32(at, true);
-    hash = ((hash << 1) + (table[word & 255] as number)) | 0;
-    if ((hash & mask) === 0) return at;
-    hash = ((hash << 1) + (table[(word >>> 8) & 255] as number)) | 0;
-    if ((hash & mask) === 0) return at + 1;
-    hash = ((hash << 1) + (table[(word >>> 16) & 255] as number)) | 0;
-    if ((hash & mask) === 0) return at + 2;
-    hash = ((hash << 1) + (table[word >>> 24] as number)) | 0;
-    if ((hash & mask) === 0) return at + 3;
+    let next = ((hash << 1) + (table[word & 255] as number)) | 0;
+    if ((next & bits) === 0) break;
+    next = ((next << 1) + (table[(word >>> 8) & 255] as number)) | 0;
+    if ((next & bits) === 0) break;
+    next = ((next << 1) + (table[(word >>> 16) & 255] as number)) | 0;
+    if ((next & bits) === 0) break;
+    next = ((next << 1) + (table[word >>> 24] as number)) | 0;
+    if ((next & bits) === 0) break;
+    hash = next;
   }
   for (; at < limit; at++) {
     hash = ((hash << 1) + (table[view.getUint8(at)] as number)) | 0;
