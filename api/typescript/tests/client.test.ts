@@ -15,8 +15,8 @@ test('the client has the methods of the Python package', async () => {
   const missing = methods
     .map(([, name]) => name!.replace(/_(.)/g, (_, first: string) => first.toUpperCase()))
     .filter((name) => !(name in Client.prototype));
-  // There is no pool to close, and `download` is in `scaidrive/node`.
-  expect(missing).toEqual(['close', 'download']);
+  // There is no pool to close, and what uses the disk is in `scaidrive/node`.
+  expect(missing).toEqual(['close', 'uploadFolder', 'download', 'downloadFolder']);
 });
 
 test('a large selection has a result for each item', async () => {

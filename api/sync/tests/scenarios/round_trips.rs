@@ -112,8 +112,9 @@ async fn the_slices_of_a_pass_share_one_reading_of_the_ignore_files_above() {
     let share = Share::new().await;
     let (ann, folder_id) = (sliced(&share), share.make_folder("above/synced"));
     share.write("above/.scaidriveignore", b"*.log\n");
-    ann.sync_with(|pair| pair.folder_id = Some(folder_id.clone())).await;
     ["a/x", "b/x", "c/x", "c/x.log"].iter().for_each(|path| ann.write(path, path.as_bytes()));
+    ann.sync_with(|pair| pair.folder_id = Some(folder_id.clone())).await;
+    ["d/x", "e/x", "f/x", "f/x.log"].iter().for_each(|path| ann.write(path, path.as_bytes()));
     share.proxy.forget_requests();
     let (figures, _) = ann.sync_with(|pair| pair.folder_id = Some(folder_id.clone())).await;
     assert_eq!((figures.files, count(&share, &format!("/folders/{folder_id}"))), (3, 1));
