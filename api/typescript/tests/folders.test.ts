@@ -4,13 +4,13 @@ import { dirname, join } from 'node:path';
 
 import { expect, test } from 'vitest';
 
-import { BatchError, NetworkError, type Progress } from '../src/index.js';
+import { BatchError, Client, NetworkError, type Progress } from '../src/index.js';
 import { portableKey } from '../src/names.js';
 import { download, downloadFolder, fileSource, uploadFolder } from '../src/node.js';
 import { isSafeName } from '../src/node/local-tree.js';
 import { all, failure } from './support/all.js';
 import { hashOf, noise, temporaryDirectory } from './support/content.js';
-import { setUp, type Wire } from './support/server.js';
+import { setUp, tokenFor, unique, url, type Wire } from './support/server.js';
 
 const DATE = new Date('2020-03-04T05:06:07.123Z');
 const LARGE = noise('folder', (4 << 20) + 1);
@@ -237,6 +237,21 @@ test('a download gets the current version, and reports what is corrupt or gone',
   });
   expect((await readdir(copy)).sort()).toEqual(['changed', 'good']);
   expect(await readFile(join(copy, 'changed'), 'utf8')).toBe('new');
+});
+
+test('a readable item in a hidden folder fails the download', async () => {
+  const { client, folder } = await setUp();
+  const root = await treeOf({ 'hidden/a': 'a', b: 'b' });
+  const inner = (await uploadFolder(client, root, folder)).files.get('hidden/a')!;
+  const body = { inherit_from_parent: false, copy_inherited: false };
+  await client.request('PUT', `/permissions/acl/folder/${inner.folder_id}/inheritance`, body);
+  const email = `${unique()}@example.com`;
+  const other = new Client(url, await tokenFor(email));
+  for (const item of [folder, inner]) await client.shareWith(item, email, 'reader');
+  const { files, errors } = await partial(
+    downloadFolder(other, folder, await temporaryDirectory()),
+  );
+  expect([files, Object.values(errors)]).toEqual([['b'], ['PermissionDeniedError']]);
 });
 
 test('broken responses are continued, and an outage or an abort ends the download', async () => {

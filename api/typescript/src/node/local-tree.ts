@@ -80,9 +80,13 @@ export class LocalTree {
     await this.#createRoot();
     const children = byParent(items);
     const listed = new Set([rootId, ...items.map(({ id }) => id)]);
-    for (const [parent, hidden] of children)
-      if (!listed.has(parent))
-        for (const { path } of hidden) this.outcome.skipped.set(path, 'its folder is hidden');
+    for (const [parent, siblings] of children) {
+      if (listed.has(parent)) continue;
+      for (const { id, path } of siblings) {
+        const cause = `It is in a folder that you may not read. Download ${id} by itself.`;
+        this.outcome.fail(path, localError('PERMISSION_DENIED', cause));
+      }
+    }
     const files: Placed[] = [];
     const folders = [{ id: rootId, path: '', localPath: this.root }];
     for (const parent of folders) {
