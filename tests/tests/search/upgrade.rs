@@ -62,7 +62,8 @@ async fn prepare(mut start: Start, provider: &Provider) {
             }
         }
     }
-    assert_eq!(blocked, ["noted.pdf"]);
+    // The rule matches the note, and cannot check the other two.
+    assert_eq!(blocked, ["blank.pdf", "broken.pdf", "noted.pdf"]);
     assert_eq!(server.stop(), Some(0));
 }
 
