@@ -85,7 +85,9 @@ async fn a_tree_of_many_folders_is_put_with_few_requests() {
     assert!(folders == expected, "{} of {} are there", folders.len(), expected.len());
     assert!(asked.len() <= 10, "{asked:?}");
     run(&share, &words, None);
-    let (_, asked) = observe(&share);
+    let (_, mut asked) = observe(&share);
+    // These two are sent together.
+    asked[..2].sort();
     assert_eq!(asked[..3], ["GET shares/SHARE", "GET shares/SHARE/items", "GET sync/snapshot"]);
     let folder = format!("GET folders/{}", share.find("tree"));
     assert_eq!(asked[3..], [&*folder, "GET shares/SHARE/items"], "to find the root's ignore file");
