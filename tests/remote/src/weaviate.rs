@@ -1,6 +1,6 @@
 //! The vector store's fake of Weaviate, for tests of a real node.
 
-#[path = "../../../api/search/index/src/vector/weaviate/fake.rs"]
+#[path = "../../../api/server/services/search/index/src/vector/weaviate/fake.rs"]
 #[allow(dead_code, clippy::unwrap_used, reason = "it is test code, and only a part is used here")]
 mod fake;
 

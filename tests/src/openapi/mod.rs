@@ -1,6 +1,6 @@
 //! Compares every response of a node with `deploy/openapi.json`.
 //!
-//! A debug build of the server logs its responses (`api/http/src/response_log.rs`), so the check
+//! A debug build of the server logs its responses (`response_log.rs` of `api-http`), so the check
 //! covers every client that a test runs.
 
 mod schema;

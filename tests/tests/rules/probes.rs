@@ -128,7 +128,8 @@ fn is_for_users(who: &[(usize, String)], method: &str, route: &str) -> bool {
 
 pub(super) fn probes(stage: &Stage, table: &Table) -> Vec<Probe> {
     let document = stage.admin("GET", "openapi.json", Value::Null);
-    let (who, mut probes) = (lines("../../../api/tests/requests/who.txt"), Vec::<Probe>::new());
+    let (who, mut probes) =
+        (lines("../../../api/server/protocols/router/tests/requests/who.txt"), Vec::<Probe>::new());
     for (line, text) in lines("exempt.txt") {
         let (methods, route) = text.split_once(' ').expect("methods and a route");
         for method in methods.split(',') {

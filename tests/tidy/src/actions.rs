@@ -8,7 +8,7 @@ use regex::Regex;
 
 use crate::tree::{self, TextFile};
 
-const LIST: &str = "api/webhooks/src/actions.txt";
+const LIST: &str = "api/server/services/webhooks/src/actions.txt";
 const MANUAL: &str = "deploy/manual/reference/audit-actions.md";
 /// The manual's table starts with these lines, and ends the page.
 const MANUAL_HEADER: &str = "| Action | Event |\n|---|---|\n";
@@ -65,8 +65,8 @@ fn the_server_and_the_manual_list_every_action() {
 fn only_the_code_that_records_events_names_actions() {
     let files = [
         ("raft/apply/src/rules/a.rs", "\"a.made\"\n#[cfg(test)]\nmod tests {\n\"a.txt\""),
-        ("api/ops/src/b.rs", "Category::Admin, \"b.made\""),
-        ("api/ops/src/c.rs", "\"c.txt\""),
+        ("api/server/ops/src/b.rs", "Category::Admin, \"b.made\""),
+        ("api/server/ops/src/c.rs", "\"c.txt\""),
         ("raft/apply/src/rules/tests.rs", "\"d.txt\""),
     ];
     let files = files.map(|(path, text)| TextFile::planted(path, text));

@@ -11,7 +11,10 @@ const TABLE: &str = "package (folder)";
 /// Packages that any package may use in its tests.
 const FOR_ALL_TESTS: [&str; 2] = ["simulator-world", "raft-apply"];
 /// Packages that are not named after their folder.
-const NAMED_OTHERWISE: [(&str, &str); 1] = [("tests/xtask", "xtask")];
+const NAMED_OTHERWISE: [(&str, &str); 2] =
+    [("tests/xtask", "xtask"), ("api/server/protocols/router", "api")];
+/// Folders that only group packages, and are no part of their names.
+const GROUPS: [&str; 4] = ["server", "protocols", "services", "common"];
 
 struct PackageRow {
     place: String,
@@ -94,11 +97,13 @@ fn check_member(
         ));
     }
     let named = NAMED_OTHERWISE.contains(&(member.folder.as_str(), member.name.as_str()));
-    if !named && member.folder.replace('/', "-") != member.name {
+    let parts: Vec<_> = member.folder.split('/').filter(|part| !GROUPS.contains(part)).collect();
+    let expected = parts.join("-");
+    if !named && expected != member.name {
         findings.push(Finding::new(
             manifest,
             format!("`{}` is not its folder's path with dashes", member.name),
-            format!("name it {}", member.folder.replace('/', "-")),
+            format!("name it {expected}"),
         ));
     }
 }
@@ -188,4 +193,6 @@ fn the_table_lists_exactly_the_workspace_members() {
 fn a_package_is_named_after_its_folder() {
     let text = document("| `b` (a/b) | What b is. | – | – |\n");
     assert_places(&check(&text, &[metadata::planted("b", "a/b", &[])]), &["a/b/Cargo.toml"]);
+    let text = document("| `a-b` (a/common/b) | What a-b is. | – | – |\n");
+    assert_none(check(&text, &[metadata::planted("a-b", "a/common/b", &[])]));
 }

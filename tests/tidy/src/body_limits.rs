@@ -21,16 +21,16 @@ const READERS: [&str; 9] = [
 ];
 const EXEMPT: [&str; 8] = [
     // These enforce the limits.
-    "api/http/src/extract.rs",
-    "api/http/src/form.rs",
-    "api/http/src/layer.rs",
+    "api/server/protocols/http/src/extract.rs",
+    "api/server/protocols/http/src/form.rs",
+    "api/server/protocols/http/src/layer.rs",
     // These read responses.
-    "api/files/src/external/transfer.rs",
-    "api/http/src/compression.rs",
-    "api/http/src/idempotency.rs",
-    "api/manage/src/link_page/browse.rs",
+    "api/server/protocols/files/src/external/transfer.rs",
+    "api/server/protocols/http/src/compression.rs",
+    "api/server/protocols/http/src/idempotency.rs",
+    "api/server/protocols/manage/src/link_page/browse.rs",
     // Only `scaidrived` sends this body, and it uses the same constants.
-    "api/manage/src/socket/backup_repair.rs",
+    "api/server/protocols/manage/src/socket/backup_repair.rs",
 ];
 
 fn check(file: &TextFile, manual: &str) -> Vec<Finding> {
@@ -62,14 +62,16 @@ fn every_streamed_body_names_a_limit_of_the_manual() {
 
 #[test]
 fn a_body_without_a_listed_limit_is_found() {
-    let check = |text| check(&TextFile::planted("api/dav/src/a.rs", text), "\n| Batch | 1 MiB |");
+    let check = |text| {
+        check(&TextFile::planted("api/server/protocols/dav/src/a.rs", text), "\n| Batch | 1 MiB |")
+    };
     for text in [
         "\nlet stream = body.into_data_stream();",
         "\nlet bytes = to_bytes(body, usize::MAX).await;",
         "\nasync fn create(Json(body): Json<Value>) {}",
         "// Body limit: Unlisted\nform.next().await;",
     ] {
-        assert_places(&check(text), &["api/dav/src/a.rs:2"]);
+        assert_places(&check(text), &["api/server/protocols/dav/src/a.rs:2"]);
     }
     assert_none(check("// Body limit: Batch\nform.next().await;"));
 }

@@ -7,16 +7,16 @@ use crate::source;
 use crate::tree::{self, TextFile};
 
 const PACKAGES: [&str; 10] = [
-    "api",
-    "api/dav",
+    "api/server/protocols/router",
+    "api/server/protocols/dav",
     "api/desktop",
-    "api/files",
-    "api/http",
-    "api/identity",
-    "api/manage",
-    "api/ops",
-    "api/search",
-    "api/search/engine",
+    "api/server/protocols/files",
+    "api/server/protocols/http",
+    "api/server/protocols/identity",
+    "api/server/protocols/manage",
+    "api/server/ops",
+    "api/server/services/search",
+    "api/server/services/search/engine",
 ];
 
 /// The layers of the state machine. Their tests set up tables with whole commands and restores, so

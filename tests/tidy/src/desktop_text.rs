@@ -74,7 +74,7 @@ fn check(files: &[&TextFile], catalogue: &TextFile, list: &str) -> Vec<Finding> 
     let shapes = BTreeSet::from_iter(keys.iter().copied().map(shape));
     let known = &shapes | &listed(list, "internal ").map(shape).collect();
     let instead = format!(
-        "add it to api/language/catalogues, and fill its placeholders with message!; or list it in \
+        "add it to the catalogues, and fill its placeholders with message!; or list it in \
          {LIST}"
     );
     let mut findings = Vec::new();
@@ -100,7 +100,7 @@ fn the_desktop_app_has_no_english_only_text() {
         is_product && SOURCES.iter().any(|path| file.path.starts_with(path))
     };
     let files = Vec::from_iter(tree::files().iter().filter(is_checked));
-    let catalogue = tree::file("api/language/catalogues/de.po");
+    let catalogue = tree::file("api/common/language/catalogues/de.po");
     assert_none(check(&files, &catalogue, &tree::file(LIST).text));
 }
 

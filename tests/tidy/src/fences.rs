@@ -102,12 +102,12 @@ fn document(row: &str, pure: &str) -> TextFile {
 fn a_restricted_crate_in_another_package_is_found() {
     let text = document("| `axum` | `api` | one door |", "Pure packages: `base`. Never `tokio`.");
     let members = [
-        metadata::planted("api", "api", &[("axum", Kind::Product)]),
-        metadata::planted("api-ops", "api/ops", &[("axum", Kind::Product)]),
+        metadata::planted("api", "api/server/protocols/router", &[("axum", Kind::Product)]),
+        metadata::planted("api-ops", "api/server/ops", &[("axum", Kind::Product)]),
         metadata::planted("raft", "raft", &[("axum", Kind::Tests)]),
         metadata::planted("base", "base", &[]),
     ];
-    assert_places(&check(&text, &members), &["api/ops/Cargo.toml"]);
+    assert_places(&check(&text, &members), &["api/server/ops/Cargo.toml"]);
 }
 
 #[test]

@@ -15,12 +15,12 @@ const READER_CALLS: [&str; 3] = ["tables.get(", "tables.scan(", "tables.scan_bac
 pub(crate) fn is_handler_code(file: &TextFile) -> bool {
     let is_test = file.path.contains("/tests/") || file.path.ends_with("/tests.rs");
     let folders = [
-        "api/src/",
-        "api/dav/src/",
-        "api/files/src/",
-        "api/http/src/",
-        "api/identity/src/",
-        "api/manage/src/",
+        "api/server/protocols/router/src/",
+        "api/server/protocols/dav/src/",
+        "api/server/protocols/files/src/",
+        "api/server/protocols/http/src/",
+        "api/server/protocols/identity/src/",
+        "api/server/protocols/manage/src/",
     ];
     file.is_rust() && folders.iter().any(|folder| file.path.starts_with(folder)) && !is_test
 }
@@ -51,7 +51,7 @@ fn check(file: &TextFile) -> Vec<Finding> {
         let place = format!("{}:{}", file.path, index + 1);
         if PARTS.iter().any(|part| code.contains(part)) {
             let rule = "a handler reaches Raft or the chunk store";
-            findings.push(Finding::new(place, rule, "add a named operation to api/ops"));
+            findings.push(Finding::new(place, rule, "add a named operation to api/server/ops"));
         } else if reads_table(code) || READER_CALLS.iter().any(|call| code.contains(call)) {
             let rule = "a handler reads a raw table";
             findings.push(Finding::new(place, rule, "add a named query to raft/meta/src/query"));
@@ -79,9 +79,12 @@ fn a_handler_that_bypasses_operations_is_found() {
         "let rows = all::<Nodes>(tables, &())?;",
         "tables.get(&key)?;",
     ] {
-        assert_places(&check("api/manage/src/v1/a.rs", bypass), &["api/manage/src/v1/a.rs:1"]);
-        assert_none(check("api/src/tests/a.rs", bypass));
-        assert_none(check("api/ops/src/a.rs", bypass));
+        assert_places(
+            &check("api/server/protocols/manage/src/v1/a.rs", bypass),
+            &["api/server/protocols/manage/src/v1/a.rs:1"],
+        );
+        assert_none(check("api/server/protocols/router/src/tests/a.rs", bypass));
+        assert_none(check("api/server/ops/src/a.rs", bypass));
     }
     for allowed in [
         "table::etag::<Items>(&row)?;",
@@ -90,6 +93,6 @@ fn a_handler_that_bypasses_operations_is_found() {
         "// table::get",
         "#[cfg(test)]\nmod tests {\n    table::get::<Items>(tables, &key);\n}\n",
     ] {
-        assert_none(check("api/manage/src/v1/a.rs", allowed));
+        assert_none(check("api/server/protocols/manage/src/v1/a.rs", allowed));
     }
 }

@@ -17,7 +17,7 @@ const EXEMPT: [&str; 3] = [
     TABLE,
     "node/base/src/level.rs",
     // Its level is an information level of SMB.
-    "api/connectors/source/src/smb/share_info.rs",
+    "api/server/services/connectors/source/src/smb/share_info.rs",
 ];
 
 /// An expression that gives a level, such as `level`, `txn.level()?` or `level::active(tables)?`.

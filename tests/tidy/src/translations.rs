@@ -115,7 +115,7 @@ fn the_catalogues_match_the_sources() {
     let sources = below("api/").chain(below("raft/schema/src/table/")).chain(below("node/base/"));
     let sources = sources.filter(|file| file.is_rust() && !file.path.contains("tests"));
     let source: String = sources.map(|file| file.text.as_str()).collect();
-    let catalogues: Vec<_> = below("api/language/catalogues/").collect();
+    let catalogues: Vec<_> = below("api/common/language/catalogues/").collect();
     assert!(!catalogues.is_empty());
     let list = tree::file("tests/tidy/desktop-text.txt").text;
     let composed = Vec::from_iter(list.lines().filter_map(|line| line.strip_prefix("composed ")));

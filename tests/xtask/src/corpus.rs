@@ -1,6 +1,6 @@
 //! Runs the search tests on public data in place of their generated inputs.
 //!
-//! `api/search/README.md` describes the folder that holds the data.
+//! `api/server/services/search/README.md` describes the folder that holds the data.
 
 use std::path::Path;
 

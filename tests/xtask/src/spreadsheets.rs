@@ -18,5 +18,5 @@ pub(crate) fn check(project: &Project, arguments: &[String]) -> Result<(), Failu
     run(Command::new("python3")
         .arg(project.root.join("tests/spreadsheets/compare.py"))
         .arg(binaries.join("scaidrived"))
-        .arg(project.root.join("api/search/extract/tests/main/number_formats.tsv")))
+        .arg(project.root.join("api/server/services/search/extract/tests/main/number_formats.tsv")))
 }

@@ -22,9 +22,10 @@ pub(crate) fn run(project: &Project, arguments: &[String]) -> Result<(), Failure
     let options = parts.next().unwrap_or_default();
     let error = |problem: String| Failure::io(name)(io::Error::other(problem));
     let packages = workspace::packages(project)?;
-    let package = packages.iter().find(|package| package.name == *name).ok_or_else(|| {
-        error("no such package; use its folder's path, with dashes for slashes".to_owned())
-    })?;
+    let package = packages
+        .iter()
+        .find(|package| package.name == *name)
+        .ok_or_else(|| error("no such package; tests/tidy/packages.md lists them".to_owned()))?;
 
     let mut results = Vec::new();
     for binary in build(project, package, filter.unwrap_or_default())? {

@@ -55,8 +55,8 @@ mod tests {
             ("api/", page, "deploy/manual/quickstart.md", false),
             ("api/", page, "node/src/main.rs", false),
             ("tests/", code, "deploy/manual/quickstart.md", true),
-            ("tests/", code, "api/src/router.rs", true),
-            ("tests/", code, "api/src/tests/a.rs", false),
+            ("tests/", code, "api/server/protocols/router/src/router.rs", true),
+            ("tests/", code, "api/server/protocols/router/src/tests/a.rs", false),
         ] {
             let is_input = files_read_by(Sources(vec![text.into()]), folder.into(), false);
             assert_eq!(is_input(path), expected, "{folder} {path}");

@@ -291,7 +291,7 @@ impl<'a> Plan<'a> {
     }
 
     fn php_lints(&self) -> Suite {
-        const EXPORTER: &str = "api/sync/import/nextcloud/";
+        const EXPORTER: &str = "api/import/nextcloud/";
         let mut command = Command::new("phpcs");
         command.args(["-q", "-s"]).current_dir(self.project.root.join(EXPORTER));
         Suite::new("PHP lints", command, Priority::Background)

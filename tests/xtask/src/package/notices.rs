@@ -36,7 +36,7 @@ pub(super) fn collect(root: &Path, selection: &[&str]) -> Result<String, Failure
         }
     }
     let label = "Chinese character variants from ICU 72 (Unicode-3.0)";
-    notices.add(label, &root.join("api/search/index/data"));
+    notices.add(label, &root.join("api/server/services/search/index/data"));
     let web = root.join("api/web");
     let lock = parse(&read(&web.join("package-lock.json"))?)?;
     for (path, package) in lock["packages"].as_object().into_iter().flatten() {

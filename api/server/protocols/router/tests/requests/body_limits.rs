@@ -31,7 +31,8 @@ fn size(bytes: u64) -> String {
 #[test]
 #[allow(clippy::disallowed_methods, reason = "it reads the manual")]
 fn the_manual_lists_every_limit_with_its_size() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/manual/reference/limits.md");
+    let path =
+        concat!(env!("CARGO_MANIFEST_DIR"), "/../../../../deploy/manual/reference/limits.md");
     let manual = std::fs::read_to_string(path).unwrap().replace(',', "");
     let section = manual.split("\n## ").find(|it| it.starts_with("Request bodies")).unwrap();
     let rows = section.lines().filter_map(|line| line.strip_prefix("| ")).skip(1);

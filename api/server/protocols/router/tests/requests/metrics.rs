@@ -85,7 +85,10 @@ fn the_reference_page_is_current() {
         let kind = "# TYPE scaidrive_cluster_refused counter\n";
         let sample = format!("{kind}scaidrive_cluster_refused_total{{reason=\"clock\"}} 1\n");
         let page = HEADER.to_owned() + &rows(&scrape(&fixture).await.replace(kind, &sample));
-        expect_file![concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/manual/reference/metrics.md")]
-            .assert_eq(&page);
+        expect_file![concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../../../deploy/manual/reference/metrics.md"
+        )]
+        .assert_eq(&page);
     });
 }

@@ -14,7 +14,7 @@ use api_search_types::{Document, ENGLISH_MODEL};
 const RATIO_MIN: f64 = 0.6;
 const ROUNDS: usize = 3;
 const BASELINE: &str = include_str!("embedding_rate.py");
-const PROSE: &str = include_str!("../../../../ARCHITECTURE.md");
+const PROSE: &str = include_str!("../../../../../../ARCHITECTURE.md");
 
 #[tokio::main]
 #[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "measures real time")]

@@ -61,7 +61,7 @@ fn operations(document: &Value) -> Vec<(String, String, Value)> {
 
 #[test]
 fn the_checked_in_document_matches_the_routes() {
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/openapi.json");
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../../deploy/openapi.json");
     let checked_in = expect_test::expect_file![file];
     if std::env::var_os("UPDATE_EXPECT").is_some() {
         return checked_in.assert_eq(crate::openapi::text());

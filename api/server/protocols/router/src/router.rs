@@ -21,7 +21,7 @@ use http::header;
 use crate::web::WebApp;
 
 /// A test checks that this file matches the routes.
-pub static OPENAPI_DOCUMENT: &str = include_str!("../../deploy/openapi.json");
+pub static OPENAPI_DOCUMENT: &str = include_str!("../../../../../deploy/openapi.json");
 
 const SIGN_IN_PAGES: &[&str] = &[
     "/api/v1/auth/callback",

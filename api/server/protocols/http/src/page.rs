@@ -17,8 +17,8 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use crate::language::{self, Language};
 
-const TOKENS: &str = include_str!("../../web/src/styles/tokens.css");
-const RENDITION: &str = include_str!("../../web/src/preview/rendition.css");
+const TOKENS: &str = include_str!("../../../../web/src/styles/tokens.css");
+const RENDITION: &str = include_str!("../../../../web/src/preview/rendition.css");
 const FAVICON: &str = "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' \
     viewBox='-3 -2 30 30'%3E%3Crect x='-3' y='-2' width='30' height='30' rx='7' \
     fill='%231f5bd8'/%3E\
