@@ -1,8 +1,8 @@
 //! `scaidrive import`.
 
-use api_sync_import::file_server::{self, FileServer};
-use api_sync_import::findings::{Finding, FindingKind};
-use api_sync_import::{Options, Summary, nextcloud};
+use api_import::file_server::{self, FileServer};
+use api_import::findings::{Finding, FindingKind};
+use api_import::{Options, Summary, nextcloud};
 
 use crate::cli::commands::links::read_password;
 use crate::cli::commands::{Cli, import_sources};
@@ -37,7 +37,7 @@ async fn run_pass(cli: &Cli, arguments: RunArguments) -> Result<(), Failure> {
     let engine = cli.engine(cli.client()?);
     let options = Options { manifest, journal, data_dir, welcome, ..options(cli, pass)? };
     let on_notice = |notice: &str| cli.output.message(&format!("note: {notice}"));
-    let summary = api_sync_import::run(&engine, options, &on_notice).await;
+    let summary = api_import::run(&engine, options, &on_notice).await;
     engine.progress.finish_and_clear();
     let summary = summary?;
     let (sent, seconds) = (size(summary.transfer.sent_bytes), summary.transfer.seconds);

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use api_sync_import::export::map::FolderMap;
-use api_sync_import::export::{self, ExportOptions, ExportSummary, ExportedShare};
+use api_import::export::map::FolderMap;
+use api_import::export::{self, ExportOptions, ExportSummary, ExportedShare};
 use api_types::Time;
 use clap::{ArgGroup, Args};
 
