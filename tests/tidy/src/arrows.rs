@@ -1,4 +1,4 @@
-//! Dependencies between workspace packages match the package table in ARCHITECTURE.md.
+//! Dependencies between workspace packages match the package table in `packages.md`.
 
 use std::collections::BTreeMap;
 
@@ -55,7 +55,7 @@ fn check(document: &TextFile, members: &[Member]) -> Vec<Finding> {
             Some(package) => check_member(member, package, members, &mut findings),
             None => findings.push(Finding::new(
                 format!("{}/Cargo.toml", member.folder),
-                format!("`{}` has no row in ARCHITECTURE.md", member.name),
+                format!("`{}` has no row in tests/tidy/packages.md", member.name),
                 "decide what it may depend on, and write it into the table",
             )),
         }
@@ -143,7 +143,7 @@ fn parse_rows(document: &TextFile, head: &str, findings: &mut Vec<Finding>) -> V
 
 #[test]
 fn dependencies_match_the_package_table() {
-    assert_none(check(&tree::file("ARCHITECTURE.md"), &metadata::workspace().members));
+    assert_none(check(&tree::file("tests/tidy/packages.md"), &metadata::workspace().members));
 }
 
 fn document(rows: &str) -> TextFile {

@@ -1,5 +1,5 @@
 //! Some external crates are restricted to certain packages, and pure packages must not depend on
-//! I/O crates even indirectly. ARCHITECTURE.md has both lists.
+//! I/O crates even indirectly. `packages.md` has both lists.
 
 use crate::finding::{Finding, assert_none, assert_places};
 use crate::markdown::{self, quoted};
@@ -90,7 +90,7 @@ fn check_pure(document: &TextFile, members: &[Member], findings: &mut Vec<Findin
 
 #[test]
 fn restricted_crates_stay_in_their_packages() {
-    assert_none(check(&tree::file("ARCHITECTURE.md"), &metadata::workspace().members));
+    assert_none(check(&tree::file("tests/tidy/packages.md"), &metadata::workspace().members));
 }
 
 fn document(row: &str, pure: &str) -> TextFile {

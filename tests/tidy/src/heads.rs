@@ -18,7 +18,7 @@ fn check(file: &TextFile) -> Vec<Finding> {
         return vec![Finding::new(
             format!("{}:1", file.path),
             "a library says what is never in it",
-            "end its head with `//! Never here: …`, as in ARCHITECTURE.md",
+            "end its head with `//! Never here: …`, as in tests/tidy/packages.md",
         )];
     }
     Vec::new()
