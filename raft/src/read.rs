@@ -9,6 +9,7 @@
 
 use std::sync::{Arc, Weak};
 
+use node_base::plant::{self, Bug};
 use node_base::{Duration, NodeId, backoff, feature};
 use node_world::{Class, NetError};
 use openraft::ServerState;
@@ -137,11 +138,12 @@ impl Group {
         applied: Option<u64>,
     ) -> Result<Option<u64>, NoLeader> {
         let leader = self.node;
+        let skips_quorum = plant::on(Bug::SkipFollowerQuorum);
         let confirmed = self.raft.with_raft_state(move |state| {
             let voters = Voters::of(state.membership_state.effective().membership());
             let is_confirmed = state.server_state == ServerState::Leader
                 && *state.vote_ref() == vote
-                && voters.is_quorum(|node| node == leader || node == follower);
+                && voters.is_quorum(|node| node == leader || node == follower || skips_quorum);
             // Until it commits an entry of its own, a leader may not know all earlier commits.
             state.committed.filter(|id| is_confirmed && id.leader_id == vote.leader_id)
         });

@@ -90,6 +90,17 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::KeepStalledScans => ("keep-stalled-scans", "a scan's claim waits for log time"),
         Bug::SkipGateForOldVersions => ("deliver-old-infected", "an old version skips the gate"),
         Bug::ForgetCopyScan => ("forget-copy-scan", "a copy is not queued for a virus scan"),
+        Bug::SkipFollowerQuorum => ("skip-follower-quorum", "two of five voters confirm a read"),
+        Bug::ForgetLinkMark => ("forget-link-mark", "a link shows an item that it left out"),
+        Bug::ReuseDroppedFolder => ("reuse-dropped-folder", "a batch's files go to one folder"),
+        Bug::ForgetRelease => ("forget-release", "a kept-back item is not released"),
+        Bug::KeepFormerLogin => ("keep-former-login", "a replaced user name stays taken"),
+        Bug::ForgetVersionDate => ("forget-version-date", "an imported version loses its date"),
+        Bug::ForgetImportOverride => ("forget-import-override", "an override is audited again"),
+        Bug::IgnoreGroupBond => ("ignore-group-bond", "imported access outlasts its group"),
+        Bug::ReuseTenantPosition => ("reuse-position", "the feed of all shares loses a change"),
+        Bug::ForgetGroupLogStart => ("forget-group-log", "a change of groups expires a cursor"),
+        Bug::ForgetGroupChange => ("forget-group-change", "the feed misses a group's lost share"),
         Bug::WrongDecoding => {
             ("wrong-decoding", "a shard is restored from parity with a wrong byte")
         }
@@ -241,6 +252,17 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         | Bug::CollectPinned
         | Bug::CountOnce
         | Bug::SkipChange
+        | Bug::SkipFollowerQuorum
+        | Bug::ForgetLinkMark
+        | Bug::ReuseDroppedFolder
+        | Bug::ForgetRelease
+        | Bug::KeepFormerLogin
+        | Bug::ForgetVersionDate
+        | Bug::ForgetImportOverride
+        | Bug::IgnoreGroupBond
+        | Bug::ReuseTenantPosition
+        | Bug::ForgetGroupLogStart
+        | Bug::ForgetGroupChange
         | Bug::CompleteFailedBackup
         | Bug::SkipConversion => {}
     }

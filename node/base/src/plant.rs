@@ -142,10 +142,32 @@ pub enum Bug {
     KeepStalledScans,
     /// A bulk job skips the item that follows a large folder.
     SkipBulkTask,
+    /// A leader confirms a follower's read although the two are no quorum.
+    SkipFollowerQuorum,
+    /// An item that a link has left out gets no mark, and so appears later.
+    ForgetLinkMark,
+    /// The files of a drop zone's batch all go to the folder of the first.
+    ReuseDroppedFolder,
+    /// The release of an item that a connector keeps back is not stored.
+    ForgetRelease,
+    /// An imported user name stays taken after it was replaced.
+    KeepFormerLogin,
+    /// An imported version loses its original date.
+    ForgetVersionDate,
+    /// An import's override of a permission is audited every time.
+    ForgetImportOverride,
+    /// A user who leaves a group keeps the imported access that depends on it.
+    IgnoreGroupBond,
+    /// A change of permissions replaces the previous entry of the feed of all shares.
+    ReuseTenantPosition,
+    /// The position from which changes of groups are logged is not stored.
+    ForgetGroupLogStart,
+    /// A user's log of groups misses a change.
+    ForgetGroupChange,
 }
 
 impl Bug {
-    pub const ALL: [Self; 68] = [
+    pub const ALL: [Self; 79] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -214,6 +236,17 @@ impl Bug {
         Self::UnlistedUnscanned,
         Self::KeepStalledScans,
         Self::SkipBulkTask,
+        Self::SkipFollowerQuorum,
+        Self::ForgetLinkMark,
+        Self::ReuseDroppedFolder,
+        Self::ForgetRelease,
+        Self::KeepFormerLogin,
+        Self::ForgetVersionDate,
+        Self::ForgetImportOverride,
+        Self::IgnoreGroupBond,
+        Self::ReuseTenantPosition,
+        Self::ForgetGroupLogStart,
+        Self::ForgetGroupChange,
     ];
 }
 

@@ -5,6 +5,7 @@
 
 use std::ops::ControlFlow;
 
+use node_base::plant::{self, Bug};
 use node_base::{GroupId, Name, ShareId, TenantId, UserId, VersionId, feature, limits};
 use raft_schema::caller::Caller;
 use raft_schema::table;
@@ -86,11 +87,14 @@ pub(crate) fn append(
         table::put::<VisibilityChanges>(txn.tables, &key, &latest)?;
     }
     let mut all = table::get::<TenantFeeds>(txn.reader(), &(tenant,))?.unwrap_or_default();
-    all.last += 1;
+    if change.kind != ChangeKind::Permissions || !plant::on(Bug::ReuseTenantPosition) {
+        all.last += 1;
+    }
     table::put::<TenantFeeds>(txn.tables, &(tenant,), &all)?;
     table::put::<TenantChanges>(txn.tables, &(tenant, all.last), &(share, feed.last))?;
     if change.names_group()
         && txn.level()? >= feature::GROUP_LOGS
+        && !plant::on(Bug::ForgetGroupLogStart)
         && !table::has::<GroupLogStarts>(txn.reader(), &(tenant,))?
     {
         table::put::<GroupLogStarts>(txn.tables, &(tenant,), &all.last)?;
@@ -104,7 +108,8 @@ pub(crate) fn log_group_change(
     key: (TenantId, UserId),
     group: GroupId,
 ) -> Result<(), TableError> {
-    if !table::has::<GroupLogStarts>(txn.reader(), &(key.0,))? {
+    if !table::has::<GroupLogStarts>(txn.reader(), &(key.0,))? || plant::on(Bug::ForgetGroupChange)
+    {
         return Ok(());
     }
     let feed = table::get::<TenantFeeds>(txn.reader(), &(key.0,))?.unwrap_or_default();

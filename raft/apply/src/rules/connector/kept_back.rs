@@ -1,6 +1,7 @@
 //! Lists the items that a connector keeps back from its source (an external file server), notifies
 //! their authors, and records which of them an administrator has released.
 
+use node_base::plant::{self, Bug};
 use node_base::{ConnectorId, UserId};
 use raft_meta::access::id_text;
 use raft_meta::query::connector::kept_back;
@@ -84,7 +85,7 @@ pub(super) fn release(txn: &mut Txn<'_>, id: ConnectorId, items: &[ItemId]) -> R
             let rule = format!("'{}' cannot be released; the list gives its remedy", view.path);
             return Err(field::rule("ids", &rule).into());
         }
-        if !view.is_released {
+        if !view.is_released && !plant::on(Bug::ForgetRelease) {
             let (generation, released_in) = (state.generation, Some(row.parent));
             store(txn, key, item, Some(KeptBack { generation, reason: view.reason, released_in }))?;
             let payload = vec![("item_id", item_id), ("path", view.path)];

@@ -1,5 +1,6 @@
 //! Sets what a user brings from another system: the password's hash, the user name and favorites.
 
+use node_base::plant::{self, Bug};
 use node_base::{Permission, Sha256, TenantId, UserId, limits};
 use raft_meta::access::{self, Viewer};
 use raft_meta::query;
@@ -78,7 +79,9 @@ pub(crate) fn put_login(
 
 pub(crate) fn forget_login(txn: &mut Txn<'_>, user: (TenantId, UserId)) -> Result<(), TableError> {
     let Some(login) = query::import::login(txn.reader(), user)? else { return Ok(()) };
-    table::delete::<UsersByLogin>(txn.tables, &(user.0, field::folded(&login)))?;
+    if !plant::on(Bug::KeepFormerLogin) {
+        table::delete::<UsersByLogin>(txn.tables, &(user.0, field::folded(&login)))?;
+    }
     table::delete::<Logins>(txn.tables, &user)
 }
 

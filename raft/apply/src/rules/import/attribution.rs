@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use node_base::plant::{self, Bug};
 use node_base::{FileId, TenantId, UserId, feature};
 use raft_meta::query;
 use raft_schema::chain::Chain;
@@ -154,7 +155,7 @@ fn set_versions(
             has_changed = true;
         }
     }
-    if dates != old_dates {
+    if dates != old_dates && !plant::on(Bug::ForgetVersionDate) {
         let dates = dates.into_iter().collect();
         table::put::<VersionDates>(txn.tables, &(tenant, ItemId::File(file)), &dates)?;
         has_changed = true;

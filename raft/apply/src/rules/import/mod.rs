@@ -114,7 +114,7 @@ pub(super) fn note_override(
     let mut row = table::get::<ImportOverrides>(txn.reader(), &key)?
         .filter(|row| row.since <= now && now.since(row.since) < OVERRIDE_INTERVAL)
         .unwrap_or(RecordedOverrides { since: now, permissions: PermissionSet::NONE });
-    if row.permissions.contains(permission) {
+    if row.permissions.contains(permission) && !plant::on(Bug::ForgetImportOverride) {
         return Ok(false);
     }
     row.permissions = row.permissions | permission.into();

@@ -59,7 +59,10 @@ pub(super) fn drop_files(
         };
         let mut folders: Vec<String> = path.split('/').map(str::to_owned).collect();
         let name = folders.pop().unwrap_or_default();
-        let known = previous.as_ref().filter(|(last, _)| *last == folders).map(|(_, at)| *at);
+        let known = previous
+            .as_ref()
+            .filter(|(last, _)| *last == folders || plant::on(Bug::ReuseDroppedFolder))
+            .map(|(_, at)| *at);
         let stored = txn.attempt(|txn| {
             let place = known.map_or_else(|| own_place(txn, batch, &folders), Ok)?;
             let (prepared, unused) = commit::prepare(txn, tenant, place.share, &file.content)?;

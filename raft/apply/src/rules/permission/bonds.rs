@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use node_base::plant::{self, Bug};
 use node_base::{GroupId, TenantId, UserId};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Invalid, Refusal};
@@ -60,7 +61,8 @@ pub(crate) fn after_leaving(
     (tenant, user): (TenantId, UserId),
     group: GroupId,
 ) -> Result<(), Abort> {
-    let Some(bonds) = table::get::<GroupBonds>(txn.reader(), &(tenant, user))? else {
+    let bonds = table::get::<GroupBonds>(txn.reader(), &(tenant, user))?;
+    let Some(bonds) = bonds.filter(|_| !plant::on(Bug::IgnoreGroupBond)) else {
         return Ok(());
     };
     let mut kept = Vec::new();

@@ -4,6 +4,7 @@
 //! change that can take a reader away is enclosed in a [`LinkWatch`], which marks the items that it
 //! would reveal. A mark lasts until its item gains a reader, and newer links ignore it.
 
+use node_base::plant::{self, Bug};
 use node_base::{Permission, ShareId, TenantId, Timestamp, UserId, feature};
 use raft_meta::access::{self, HiddenItems};
 use raft_meta::query::second_stage;
@@ -155,6 +156,9 @@ fn grant_for(link: &Link) -> Grant {
 
 /// Leaves one mark, which covers the link of `grant` and those that were covered before.
 fn add_mark(txn: &mut Txn<'_>, acl: &mut Acl, grant: Grant) {
+    if plant::on(Bug::ForgetLinkMark) {
+        return;
+    }
     let old = acl.entries.extract_if(.., |it| it.is_link_mark()).filter_map(|it| it.grant);
     let newest = old.max_by_key(|it| it.granted_at).filter(|it| it.granted_at > grant.granted_at);
     acl.entries.push(Entry::link_mark(txn.new_id(), newest.unwrap_or(grant)));
