@@ -1,5 +1,5 @@
 import { choose } from './support/app';
-import { expect, test } from './support/fixtures';
+import { expect, separateTaps, test } from './support/fixtures';
 import { PHONE } from './support/installed';
 
 test('Chromium can install the app, and the account menu offers it', async ({
@@ -14,6 +14,7 @@ test('Chromium can install the app, and the account menu offers it', async ({
   const context = await playwright.chromium.launchPersistentContext(profile, options);
   try {
     consoleErrors.watch(context);
+    await separateTaps(context);
     const page = await context.newPage();
     await page.addInitScript(() =>
       addEventListener('beforeinstallprompt', (event) => {

@@ -25,6 +25,19 @@ interface Fixtures {
   startNode: (options?: NodeOptions) => Promise<ServerNode>;
 }
 
+/**
+ * Makes each tap a single one. A test can tap the same place twice sooner than a person could. The
+ * browser counts that as a double tap, whose second click the app drops.
+ */
+export async function separateTaps(context: BrowserContext): Promise<void> {
+  await context.addInitScript(() => {
+    const separate = (event: PointerEvent) => {
+      if (event.pointerType === 'touch') Object.defineProperty(event, 'detail', { value: 1 });
+    };
+    addEventListener('click', separate, true);
+  });
+}
+
 /* eslint-disable no-empty-pattern -- Playwright reads a fixture's dependencies from the pattern. */
 export const test = base.extend<Fixtures, { node: ServerNode }>({
   node: [
@@ -36,6 +49,10 @@ export const test = base.extend<Fixtures, { node: ServerNode }>({
     { scope: 'worker' },
   ],
   baseURL: ({ node }, use) => use(node.url),
+  context: async ({ context, hasTouch }, use) => {
+    if (hasTouch) await separateTaps(context);
+    await use(context);
+  },
   consoleErrors: [
     async ({ context }, use) => {
       const errors: string[] = [];
