@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 use clap::{Parser, Subcommand};
 use node_base::plant::Bug;
-use node_base::{Duration, LEVELS};
+use node_base::{Duration, LEVELS, SERVING_LEVEL};
 use tracing::Level;
 
 use crate::options::{Options, Seed};
@@ -18,7 +18,7 @@ use crate::scenario::{self, Scenario};
 use crate::swarm::{Amount, Swarm};
 use crate::{determinism, plant, report};
 
-const LEVEL_RANGE: RangeInclusive<i64> = LEVELS.oldest as i64..=LEVELS.newest as i64;
+const LEVEL_RANGE: RangeInclusive<i64> = SERVING_LEVEL as i64..=LEVELS.newest as i64;
 
 /// Runs simulated clusters under injected faults, and checks their guarantees.
 #[derive(Parser)]

@@ -6,7 +6,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use node_base::{Duration, LEVELS, NodeId};
+use node_base::{Duration, LEVELS, NodeId, SERVING_LEVEL};
 use simulator_world::Chance;
 
 use crate::fault::{Plan, victim};
@@ -299,7 +299,7 @@ impl Options {
             options.length_ms = options.length_ms.max(30_000);
         }
         if chance.happens(OLD_LEVEL_SHARE) {
-            options.level = pick(&chance, &Vec::from_iter(LEVELS.oldest..LEVELS.newest));
+            options.level = pick(&chance, &Vec::from_iter(SERVING_LEVEL..LEVELS.newest));
             options.length_ms = options.length_ms.max(OLD_LEVEL_LENGTH_MS_MIN);
         }
         options

@@ -64,12 +64,9 @@ impl MetadataPosition {
 }
 
 impl Store {
-    /// Stores a committed position on the drives that receive shards, if the feature level allows
-    /// it. A drive that cannot be written keeps its earlier position.
+    /// Stores a committed position on the drives that receive shards. A drive that cannot be
+    /// written keeps its earlier position.
     pub async fn record_position(&self, position: MetadataPosition) {
-        if !self.0.peers.support_positions() {
-            return;
-        }
         let layout = self.0.layout();
         let write = move |drive: &Drive| {
             if let Err(error) = replace(&drive.world, &drive.folder, FILE, &position.encode()) {

@@ -62,28 +62,8 @@ pub(crate) struct Peers {
 }
 
 impl Peers {
-    pub(crate) fn support_batched_reads(&self) -> bool {
-        self.level.load(Ordering::Relaxed) >= feature::BATCHED_SHARD_READS
-    }
-
-    pub(crate) fn support_batched_confirmations(&self) -> bool {
-        self.level.load(Ordering::Relaxed) >= feature::BATCHED_CONFIRMATIONS
-    }
-
-    pub(crate) fn support_reports(&self) -> bool {
-        self.level.load(Ordering::Relaxed) >= feature::STORAGE_REPORTS
-    }
-
-    pub(crate) fn support_chunk_checksums(&self) -> bool {
-        self.level.load(Ordering::Relaxed) >= feature::CHUNK_CHECKSUMS
-    }
-
     pub(crate) fn support_single_copy_counts(&self) -> bool {
         self.level.load(Ordering::Relaxed) >= feature::SINGLE_COPY_COUNTS
-    }
-
-    pub(crate) fn support_positions(&self) -> bool {
-        self.level.load(Ordering::Relaxed) >= feature::DRIVE_POSITIONS
     }
 }
 
@@ -99,7 +79,7 @@ pub(crate) enum CallError {
 
 impl Store {
     /// Sets the cluster's feature level. Until this is called, the store sends only messages that
-    /// every release can read.
+    /// release 1.0.0 can read.
     pub fn set_level(&self, level: u32) {
         self.0.peers.level.store(level, Ordering::Relaxed);
     }

@@ -84,14 +84,12 @@ pub(crate) enum Request {
     Summary,
     /// Mark these chunks as deleted at this time. They stay readable until they are purged.
     Trash { keys: Vec<WireKey>, at: Timestamp },
-    /// Return unverified shards of several chunks, as many as fit one [`Reply::Get`]. Needs feature
-    /// level 2.
+    /// Return unverified shards of several chunks, as many as fit one [`Reply::Get`].
     GetMany { wanted: Vec<WantedShards> },
     /// Describe each drive, and the chunks that tolerate the fewest failures while these nodes are
-    /// down. Needs feature level 5.
+    /// down.
     Report { down: Vec<NodeId> },
-    /// [`Request::Confirm`] for several shards, each with its chunk, index and drive. Needs feature
-    /// level 6.
+    /// [`Request::Confirm`] for several shards, each with its chunk, index and drive.
     ConfirmMany { shards: Vec<(WireKey, u8, DriveId)> },
     /// Count the chunks that only the node's failure domain holds. Needs feature level 7.
     CountSingleCopies,

@@ -89,7 +89,7 @@ impl Inner {
         chunks: &[&LocatedChunk],
     ) -> BTreeMap<ChunkKey, Vec<Shard>> {
         let mut by_node: BTreeMap<NodeId, Vec<WantedShards>> = BTreeMap::new();
-        for chunk in chunks.iter().filter(|_| self.peers.support_batched_reads()) {
+        for chunk in chunks {
             for (node, indexes) in self.choose_remote_shards(chunk) {
                 let others = chunk.found.iter().map(|found| found.index);
                 let skip: BTreeSet<u8> = others.filter(|it| !indexes.contains(it)).collect();

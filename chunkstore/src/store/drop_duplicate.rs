@@ -173,17 +173,11 @@ impl Inner {
         if node == self.settings.node {
             return self.confirm_shards(copies).await;
         }
-        let per_request = if self.peers.support_batched_confirmations() { KEYS_MAX } else { 1 };
         let mut confirmed = Vec::with_capacity(copies.len());
-        for part in copies.chunks(per_request) {
-            let request = match *part {
-                [(key, index, drive)] => Request::Confirm { key: key.into(), index, drive },
-                _ => Request::ConfirmMany {
-                    shards: part.iter().map(|(key, at, on)| ((*key).into(), *at, *on)).collect(),
-                },
-            };
+        for part in copies.chunks(KEYS_MAX) {
+            let shards = part.iter().map(|(key, at, on)| ((*key).into(), *at, *on)).collect();
+            let request = Request::ConfirmMany { shards };
             match self.call(node, Class::ShardBackground, &request, &[]).await {
-                Ok((Reply::Confirm(is_confirmed), _)) => confirmed.push(is_confirmed),
                 Ok((Reply::ConfirmMany(each), _)) => confirmed.extend(each),
                 _ => break,
             }

@@ -100,8 +100,7 @@ impl Store {
         drives
     }
 
-    /// Returns the reports of the nodes that are not `down` and respond. Peers are asked only from
-    /// feature level (cluster-wide protocol version) 5 on.
+    /// Returns the reports of the nodes that are not `down` and respond.
     pub async fn reports(&self, down: &[NodeId]) -> BTreeMap<NodeId, NodeReport> {
         self.reports_without(down, &[]).await
     }
@@ -114,7 +113,7 @@ impl Store {
     ) -> BTreeMap<NodeId, NodeReport> {
         let (inner, absent) = (&self.0, [down, stopped].concat());
         let request = Request::Report { down: absent.clone() };
-        let replies = inner.ask_peers(&request, down, inner.peers.support_reports());
+        let replies = inner.ask_peers(&request, down);
         let (own, replies) = tokio::join!(Box::pin(inner.report(&absent)), replies);
         let others = replies.into_iter().filter_map(|(node, reply)| match reply {
             Reply::Report(report) => Some((node, report)),
@@ -126,8 +125,10 @@ impl Store {
     /// Counts the chunks with parity whose shards are all in one failure domain, on the nodes that
     /// are not `down`. Peers are asked only from feature level 7 on.
     pub async fn count_single_copies(&self, down: &[NodeId]) -> u64 {
-        let is_supported = self.0.peers.support_single_copy_counts();
-        let replies = self.0.ask_peers(&Request::CountSingleCopies, down, is_supported).await;
+        if !self.0.peers.support_single_copy_counts() {
+            return self.0.single_copies();
+        }
+        let replies = self.0.ask_peers(&Request::CountSingleCopies, down).await;
         let counts = replies.into_iter().map(|(_, reply)| match reply {
             Reply::SingleCopies(chunks) => chunks,
             _ => 0,
@@ -142,9 +143,8 @@ impl Inner {
         self: &Arc<Self>,
         request: &Request,
         down: &[NodeId],
-        is_supported: bool,
     ) -> Vec<(NodeId, Reply)> {
-        let peers = self.peer_ids().into_iter().filter(|node| is_supported && !down.contains(node));
+        let peers = self.peer_ids().into_iter().filter(|node| !down.contains(node));
         let calls = peers.map(|node| async move {
             let call = self.call(node, Class::ShardForeground, request, &[]);
             let (reply, _) = self.world.within(REPORT_TIMEOUT, call).await.ok()?.ok()?;

@@ -204,8 +204,7 @@ impl Inner {
         let shape = Shape::new(profile, stored.len());
         let bodies = encode(shape, &stored, &self.buffers)?;
         // A full copy is covered by its own checksum, and an encrypted chunk by its tag.
-        let is_checked_whole =
-            shape.form == Form::Stripe && !is_encrypted && self.peers.support_chunk_checksums();
+        let is_checked_whole = shape.form == Form::Stripe && !is_encrypted;
         let whole = is_checked_whole.then(|| ChunkChecksum::of(&hash, &plain));
         let (first_checksum, mut shards) = (checksum(&bodies[0]), Vec::with_capacity(bodies.len()));
         for (index, body) in bodies.into_iter().enumerate() {

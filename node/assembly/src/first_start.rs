@@ -36,9 +36,9 @@ pub const EMAIL: &str = "admin@scaidrive.local";
 
 const JOIN_ROUNDS: u32 = 60;
 const ELECTION_PAUSE: Duration = Duration::from_millis(10);
-/// When, and how often, a start that waits for a quorum logs a warning.
-const WARN_AFTER: Duration = Duration::from_secs(3);
-const WARN_EVERY: Duration = Duration::from_secs(60);
+/// When, and how often, a start that waits for other nodes logs a warning.
+pub(crate) const WARN_AFTER: Duration = Duration::from_secs(3);
+pub(crate) const WARN_EVERY: Duration = Duration::from_secs(60);
 
 /// Returns the stored identity, or else joins if the settings say so. Otherwise the node will
 /// bootstrap. The node id must be the one that the network layer already uses.

@@ -21,6 +21,7 @@ pub mod recover;
 mod settings;
 #[cfg(test)]
 mod tests;
+mod upgrade;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -43,7 +44,7 @@ use node_base::{Duration, NodeId, Release};
 use node_world::{Disk, Entry, Task, World};
 use raft::{FatalError, ProposeError, Raft};
 use raft_apply::STATE_MACHINE;
-use raft_meta::command::{ClusterCommand, MaintenanceCommand};
+use raft_meta::command::MaintenanceCommand;
 use raft_meta::{Command, CommandOutput, Proposal, TableError};
 
 use crate::audit_mark::AuditMark;
@@ -288,8 +289,7 @@ impl Node {
         let first_dir = settings.data_dirs.first().ok_or(StartError::NoFolder)?;
         let cluster = first_start::ensure_cluster(&world, &raft, identity, &addresses).await?;
         let lease = register(&world, &raft, node, settings, &addresses).await?;
-        let state = ClusterCommand::ReportRelease { release: release.clone() };
-        commit(&world, &raft, node, Command::Cluster(state)).await?;
+        Box::pin(upgrade::report_release(&world, &raft, node, &release)).await?;
         let (store, has_mark) =
             Box::pin(drives::open_and_remember(&world, settings, &raft, node, &cluster)).await?;
         let ops = Ops::new(OpsParts {

@@ -14,6 +14,10 @@ use serde::{Deserialize, Serialize};
 /// The default for a cluster that has committed no level, and for a node that reports none.
 pub const FIRST_LEVEL: u32 = 1;
 
+/// The level of release 1.0.0, and the lowest at which a node serves. A node raises older data to
+/// it first, so only `apply` and Raft itself ever run below it.
+pub const SERVING_LEVEL: u32 = 6;
+
 /// The levels of this version. [`crate::feature`] lists what each one adds.
 pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 7 };
 

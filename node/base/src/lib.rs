@@ -29,7 +29,7 @@ pub use id::{
 };
 pub use id::{CommentId, ConnectorId, ExportId, HoldItemId, LegalHoldId, RetentionPolicyId};
 pub use layout::{Drive, DriveId, DriveLayout, Epoch, NodeId, Profile};
-pub use level::{FIRST_LEVEL, IncompatibleVersion, LEVELS, Levels, Release};
+pub use level::{FIRST_LEVEL, IncompatibleVersion, LEVELS, Levels, Release, SERVING_LEVEL};
 pub use name::{Name, NameError, NameKey, NamePolicy};
 pub use permission::{Permission, PermissionSet, Role};
 pub use time::{Duration, Timestamp};

@@ -8,7 +8,7 @@ fn invalid_arguments_are_usage_errors() {
         (&["replay", "many"][..], "'many' is not a seed"),
         (&["replay", "0.7"], "seed 0.7 has version 0"),
         (&["swarm", "--from", "x"], "'x' is not a seed"),
-        (&["swarm", "--level", "0"], "0 is not in 1..="),
+        (&["swarm", "--level", "0"], "0 is not in 6..="),
         (&["swarm", "--sync", "--nodes", "2"], "sync seeds have 1 or 3 nodes"),
         (&["scenario", "none"], "there is no scenario 'none'"),
         (&["scenario", "first-power-loss", "none"], "there is no scenario 'none'"),

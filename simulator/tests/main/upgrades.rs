@@ -1,6 +1,6 @@
 //! Clusters that start at an old feature level work there, and are upgraded under load.
 
-use node_base::LEVELS;
+use node_base::{LEVELS, SERVING_LEVEL};
 
 use super::{simulator, text};
 
@@ -16,7 +16,7 @@ fn writes_before_rise(level: u32, from: u64) -> Option<u64> {
 
 #[test]
 fn writes_are_acknowledged_at_each_old_level_and_the_level_rises() {
-    for level in LEVELS.oldest..LEVELS.newest {
+    for level in SERVING_LEVEL..LEVELS.newest {
         // A seed's faults may keep a node down, and so the level low, until the clients stop.
         let writes = [1, 1_000, 2_000].into_iter().find_map(|from| writes_before_rise(level, from));
         assert!(writes > Some(0), "level {level}: {writes:?}");

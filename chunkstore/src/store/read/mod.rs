@@ -73,13 +73,7 @@ impl Store {
 
     /// Like [`Self::get_many`], and also returns the compressed form in which chunks are stored.
     pub async fn get_verified(&self, keys: Vec<ChunkKey>) -> Vec<Result<VerifiedChunk, GetError>> {
-        if self.0.has_peers() {
-            if self.0.peers.support_batched_reads() {
-                return Box::pin(self.get_batched(keys)).await;
-            }
-            return join_all(keys.into_iter().map(|key| self.get_from_cluster(key))).await;
-        }
-        if keys.len() > 1 && self.0.drives.len() > 1 {
+        if self.0.has_peers() || keys.len() > 1 && self.0.drives.len() > 1 {
             return Box::pin(self.get_batched(keys)).await;
         }
         self.get_local(keys).await

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 use futures_util::future::{join, join_all};
-use node_base::{Duration, FIRST_LEVEL, Generation, LEVELS, NodeId};
+use node_base::{Duration, Generation, NodeId};
 use simulator_world::{DiskFaults, Options, Sim, Simulation};
 
 use super::{Cluster, noise};
@@ -46,12 +46,7 @@ fn concurrent_writes_and_batched_reads_share_messages() {
 
         let batched = check_read(&cluster, &keys).await;
         assert!(batched <= 8, "{batched} messages");
-        // Peers of the first level cannot read the batched request.
-        cluster.store(1).set_level(FIRST_LEVEL);
-        let single = check_read(&cluster, &keys).await;
-        assert!(single > 15, "{single} messages");
 
-        cluster.store(1).set_level(LEVELS.newest);
         let (pack, mut offset) = (Path::new("/drive-0/packs/00000000.pack"), 500);
         while sim.rot(NodeId(2), pack, offset, 1) {
             offset += 1_500;

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use chunkstore_core::shard::{ChunkChecksum, ShardHeader, checksum};
-use node_base::{Duration, NodeId, feature};
+use node_base::{Duration, NodeId};
 use simulator_world::Sim;
 
 use super::{Cluster, noise};
@@ -10,18 +10,22 @@ use crate::peer::{PutStatus, Shard};
 use crate::tests::simulate;
 use crate::{ChunkKey, GetError, Store, VerifiedChunk};
 
-const OLD: u32 = feature::CHUNK_CHECKSUMS - 1;
-const NEW: u32 = feature::CHUNK_CHECKSUMS;
+/// The shard versions of a stripe without and with a chunk checksum.
+const OLD: u8 = 2;
+const NEW: u8 = 4;
 /// Odd, so that the last data shard is padded.
 const LEN: usize = 100_001;
 
-/// Returns three nodes at the newest level, and a chunk that was written at `level`.
-async fn written_at(sim: &Sim, level: u32, len: usize) -> (Cluster, ChunkKey) {
+/// Returns three nodes, and a chunk whose shards have this version.
+async fn written_at(sim: &Sim, version: u8, len: usize) -> (Cluster, ChunkKey) {
     let cluster = Cluster::start(sim, 3, 1).await;
-    cluster.store(1).set_level(level);
     let key = cluster.put(1, 1, len).await;
-    cluster.store(1).set_level(node_base::LEVELS.newest);
     sim.sleep(Duration::from_secs(1)).await;
+    if version == OLD {
+        for node in 1..=3 {
+            replace_shard(&cluster, node, key, |shard| with_chunk(shard, None)).await;
+        }
+    }
     (cluster, key)
 }
 
@@ -52,17 +56,21 @@ fn with_chunk((header, body): Shard, chunk: Option<ChunkChecksum>) -> Shard {
 }
 
 #[test]
-fn only_stripes_of_the_new_level_are_verified_without_sha_256() {
-    for (level, len, has_checksum) in [(OLD, LEN, false), (NEW, LEN, true), (NEW, 1_000, false)] {
+fn only_stripes_of_the_new_version_are_verified_without_sha_256() {
+    for (version, len, has_checksum) in [(OLD, LEN, false), (NEW, LEN, true), (NEW, 1_000, false)] {
         simulate(1, async |sim| {
-            let (cluster, key) = written_at(&sim, level, len).await;
+            let (cluster, key) = written_at(&sim, version, len).await;
             for node in 1..=3 {
                 let chunk = read(&cluster, node, key).await.expect("readable");
                 assert_eq!(chunk.plain, noise(1, len));
                 if let Some((header, _)) = shard_on(&cluster, node, key).await {
-                    assert_eq!(header.checksum.chunk().is_some(), has_checksum, "level {level}");
+                    assert_eq!(
+                        header.checksum.chunk().is_some(),
+                        has_checksum,
+                        "version {version}"
+                    );
                 }
-                assert!(len != LEN || chunk.is_hashed != has_checksum, "level {level}");
+                assert!(len != LEN || chunk.is_hashed != has_checksum, "version {version}");
             }
         });
     }
@@ -70,16 +78,18 @@ fn only_stripes_of_the_new_level_are_verified_without_sha_256() {
 
 #[test]
 fn repair_rebuilds_a_shard_in_its_own_version() {
-    for (level, node) in [(OLD, 1), (OLD, 2), (NEW, 1), (NEW, 2), (NEW, 3)] {
+    for (version, node) in [(OLD, 1), (OLD, 2), (NEW, 1), (NEW, 2), (NEW, 3)] {
         simulate(2, async |sim| {
-            let (cluster, key) = written_at(&sim, level, LEN).await;
+            let (cluster, key) = written_at(&sim, version, LEN).await;
             let before = shard_on(&cluster, node, key).await.expect("the node has a shard");
-            assert!(sim.rot(NodeId(node), "/drive-0/packs/00000000.pack".as_ref(), 9_000, 1));
+            let slot = cluster.store(node).0.drives[0].find(&key)[0].slot;
+            let pack = format!("/drive-0/packs/{:08}.pack", slot.pack);
+            assert!(sim.rot(NodeId(node), pack.as_ref(), slot.at() + 9_000, 1));
             assert!(shard_on(&cluster, node, key).await.is_none());
             cluster.on(node, |store| async move { store.scrub_all().await }).await;
             cluster.repair_all().await;
             let after = shard_on(&cluster, node, key).await.expect("it is rebuilt");
-            assert_eq!(after.0, before.0, "level {level}");
+            assert_eq!(after.0, before.0, "version {version}");
         });
     }
 }
@@ -101,9 +111,9 @@ fn shards_of_both_versions_decode_together() {
 
 #[test]
 fn a_wrong_shard_with_a_valid_checksum_of_its_own_is_never_returned() {
-    for (level, node) in [(OLD, 1), (NEW, 1), (NEW, 2), (NEW, 3)] {
+    for (version, node) in [(OLD, 1), (NEW, 1), (NEW, 2), (NEW, 3)] {
         simulate(4, async |sim| {
-            let (mut cluster, key) = written_at(&sim, level, LEN).await;
+            let (mut cluster, key) = written_at(&sim, version, LEN).await;
             let alter = |(header, body): Shard| {
                 let body: Bytes = [&[!body[0]], &body[1..]].concat().into();
                 (header.for_shard(header.index, &body), body)
@@ -112,7 +122,7 @@ fn a_wrong_shard_with_a_valid_checksum_of_its_own_is_never_returned() {
             let stopped = 1 + node % 3;
             cluster.stop(NodeId(stopped));
             for reader in (1..=3).filter(|reader| *reader != stopped) {
-                assert!(read(&cluster, reader, key).await.is_err(), "level {level}");
+                assert!(read(&cluster, reader, key).await.is_err(), "version {version}");
             }
         });
     }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use node_base::{Duration, FIRST_LEVEL, Generation, LEVELS, NodeId, Profile, feature};
+use node_base::{Duration, Generation, NodeId, Profile};
 use simulator_world::{Options, Sim, Simulation};
 
 use super::repair::lose_shards;
@@ -97,12 +97,11 @@ fn a_batch_is_re_encoded_with_one_read_one_write_and_one_sync_per_node() {
 
 #[test]
 fn a_lost_or_corrupt_chunk_does_not_stop_the_re_encoding_of_its_batch() {
-    for (node, level) in [(1, LEVELS.newest), (2, LEVELS.newest), (2, FIRST_LEVEL)] {
+    for node in [1, 2] {
         traced(2, async |sim| {
             let mut cluster = Cluster::start(&sim, 1, 1).await;
             let old = cluster.put_all().await;
             cluster.add_nodes(&[2, 3]).await;
-            cluster.store(node).set_level(level);
             lose_shards(&cluster, 1, old[7]).await;
             corrupt(&cluster, 1, old[39]);
             let (new, failed) = cluster.reencode(node, &old).await;
@@ -131,24 +130,17 @@ async fn with_a_node_replaced(sim: &Sim) -> (Cluster, Vec<ChunkKey>) {
 
 #[test]
 fn a_dead_nodes_shards_are_rebuilt_and_the_others_moved_in_batches() {
-    let calls = [feature::BATCHED_CONFIRMATIONS, feature::BATCHED_CONFIRMATIONS - 1].map(|level| {
-        let mut calls = (0, 0);
-        traced(3, async |sim| {
-            let (cluster, keys) = with_a_node_replaced(&sim).await;
-            cluster.nodes.values().for_each(|(_, store)| store.set_level(level));
-            let scans = async {
-                let reports = [cluster.repair_scan(1).await, cluster.repair_scan(2).await];
-                assert!(reports.iter().all(|it| it.repaired_chunks > CHUNKS / 4), "{reports:?}");
-            };
-            calls = count_calls(&sim, scans).await;
-            cluster.repair_all().await;
-            cluster.assert_protected(&keys, &[]).await;
-        });
-        calls
+    traced(3, async |sim| {
+        let (cluster, keys) = with_a_node_replaced(&sim).await;
+        let scans = async {
+            let reports = [cluster.repair_scan(1).await, cluster.repair_scan(2).await];
+            assert!(reports.iter().all(|it| it.repaired_chunks > CHUNKS / 4), "{reports:?}");
+        };
+        let (requests, syncs) = count_calls(&sim, scans).await;
+        assert!(requests <= 40 && syncs <= 12, "{requests} requests, {syncs} syncs");
+        cluster.repair_all().await;
+        cluster.assert_protected(&keys, &[]).await;
     });
-    let [(requests, syncs), (single_requests, _)] = calls;
-    assert!(requests <= 40 && syncs <= 12, "{calls:?}");
-    assert!(single_requests > requests + 30, "older peers confirm one at a time: {calls:?}");
 }
 
 #[test]

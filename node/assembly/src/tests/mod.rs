@@ -130,7 +130,11 @@ async fn send(router: Router, request: Request<Body>) -> (StatusCode, String) {
 impl Cluster {
     /// Bootstraps a cluster, and grows it to `count` nodes.
     async fn of(sim: Sim, count: u64) -> Self {
-        let first = start(&sim, 1, None).await.expect("a new cluster");
+        Self::at_levels(sim, count, LEVELS).await
+    }
+
+    async fn at_levels(sim: Sim, count: u64, levels: Levels) -> Self {
+        let first = start_at_levels(&sim, 1, None, levels).await.expect("a new cluster");
         let router = first.1.socket_router();
         let request = Request::post("/token")
             .header(header::CONTENT_TYPE, "application/json")
@@ -142,7 +146,9 @@ impl Cluster {
         let user = user.to_owned();
         let mut cluster = Self { sim, nodes: vec![Some(first)], token, user };
         for node in 2..=count {
-            cluster.grow(node).await;
+            let join = Some(cluster.join_settings().await);
+            let joined = start_at_levels(&cluster.sim, node, join, levels).await;
+            cluster.nodes.push(Some(joined.expect("the join succeeds")));
         }
         cluster
     }

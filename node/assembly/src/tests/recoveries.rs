@@ -14,7 +14,10 @@ use super::{Cluster, noise, on, run, settings, start};
 use crate::JoinSettings;
 use crate::recover::{FollowOptions, RecoverError, Recovered, follow, recover};
 
-async fn recover_in(world: &World, without_drives: bool) -> Result<Recovered, RecoverError> {
+pub(super) async fn recover_in(
+    world: &World,
+    without_drives: bool,
+) -> Result<Recovered, RecoverError> {
     let inner = world.clone();
     on(world, async move { recover(&inner, &settings(None), without_drives, false).await }).await
 }
