@@ -315,9 +315,8 @@ impl Client {
     async fn refusal(&self, response: Response) -> Refusal {
         let status = response.status().as_u16();
         let seconds = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok());
-        let retry_after = seconds
-            .and_then(|text| text.trim().parse().ok())
-            .map(|seconds| Duration::from_secs(seconds).min(RETRY_AFTER_MAX));
+        let retry_after = seconds.and_then(node_base::backoff::retry_after);
+        let retry_after = retry_after.map(|pause| pause.min(RETRY_AFTER_MAX));
         let body = match response.content_length() {
             Some(len) if len > ERROR_BODY_MAX as u64 => None,
             _ => self.body_up_to(response, ERROR_BODY_MAX).await,

@@ -16,11 +16,26 @@ pub fn next(previous: Duration, max: Duration) -> Duration {
     previous.saturating_mul(2).min(max)
 }
 
+/// Reads the seconds in a `Retry-After` header, which some servers send with a fraction. Returns
+/// `None` for a date. The caller limits the result.
+pub fn retry_after(header: &str) -> Option<Duration> {
+    Duration::try_from_secs_f64(header.trim().parse().ok()?).ok()
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::{Just, any, prop_assert_eq, prop_oneof, proptest};
 
-    use super::{Duration, delay, next};
+    use super::{Duration, delay, next, retry_after};
+
+    #[test]
+    fn retry_after_is_a_number_of_seconds() {
+        assert_eq!(retry_after(" 7 "), Some(Duration::from_secs(7)));
+        assert_eq!(retry_after("0.5"), Some(Duration::from_millis(500)));
+        for header in ["", "-1", "inf", "NaN", "1e30", "Thu, 01 Jan 1970 00:00:40 GMT"] {
+            assert_eq!(retry_after(header), None, "{header}");
+        }
+    }
 
     proptest! {
         #[test]

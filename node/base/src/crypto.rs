@@ -155,9 +155,7 @@ impl SecretKey {
             .collect();
         let digits = text.strip_prefix(TEXT_PREFIX).filter(|it| it.len() == 2 * (32 + CHECK_LEN));
         let digits = digits.ok_or(KeyTextError::Format)?;
-        let bytes =
-            (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(&digits[at..][..2], 16));
-        let bytes: Vec<u8> = bytes.collect::<Result<_, _>>().map_err(|_| KeyTextError::Checksum)?;
+        let bytes = hex::decode(digits).map_err(|_| KeyTextError::Checksum)?;
         let key = Self(std::array::from_fn(|at| bytes[at]));
         let is_valid = key.fingerprint().0[..CHECK_LEN] == bytes[32..];
         is_valid.then_some(key).ok_or(KeyTextError::Checksum)
@@ -186,7 +184,7 @@ mod tests {
     fn the_stored_formats_are_stable() {
         let key = SecretKey::from_bytes([7; 32]);
         let sealed = key.derive("test", b"a").seal([1; 16], b"context", b"plain");
-        let hex: String = sealed.iter().map(|byte| format!("{byte:02x}")).collect();
+        let hex = hex::encode(sealed);
         expect_test::expect![[r#"
             01010101010101010101010101010101dba8b5ea28c4cdc7b0c6e0c8541d93bf217afe231c
             SDKEY-07070707-07070707-07070707-07070707-07070707-07070707-07070707-07070707-8C898AD1

@@ -86,15 +86,8 @@ impl FromStr for Sha256 {
     type Err = TryFromHexError;
 
     fn from_str(text: &str) -> Result<Self, TryFromHexError> {
-        let digits = text.as_bytes();
-        if digits.len() != 64 {
-            return Err(TryFromHexError);
-        }
-        let digit = |b: u8| char::from(b).to_digit(16).ok_or(TryFromHexError);
         let mut bytes = [0; 32];
-        for (byte, pair) in bytes.iter_mut().zip(digits.chunks_exact(2)) {
-            *byte = (digit(pair[0])? << 4 | digit(pair[1])?) as u8;
-        }
+        hex::decode_to_slice(text, &mut bytes).map_err(|_| TryFromHexError)?;
         Ok(Self(bytes))
     }
 }

@@ -48,12 +48,15 @@ impl Cipher {
         fields.write(&mut bytes);
         let tag = self.tag(&bytes);
         self.apply_key_stream(&tag, &mut bytes);
-        tag.iter().chain(&bytes).map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(tag) + &hex::encode(bytes)
     }
 
     /// Returns the fields of a text that this cluster issued.
     pub(super) fn open<K: Key>(&self, text: &str) -> Option<K> {
-        let mut bytes = unhex(text)?;
+        if text.len() > TEXT_MAX {
+            return None;
+        }
+        let mut bytes = hex::decode(text).ok()?;
         let (tag, body) = bytes.split_first_chunk_mut::<TAG_BYTES>()?;
         self.apply_key_stream(tag, body);
         // Hashes compare in constant time.
@@ -62,13 +65,4 @@ impl Cipher {
         }
         K::read(&mut KeyReader::new(body))
     }
-}
-
-fn unhex(text: &str) -> Option<Vec<u8>> {
-    if text.len() > TEXT_MAX || !text.len().is_multiple_of(2) {
-        return None;
-    }
-    let digit = |byte: u8| char::from(byte).to_digit(16);
-    let pairs = text.as_bytes().chunks_exact(2);
-    pairs.map(|pair| u8::try_from(digit(pair[0])? << 4 | digit(pair[1])?).ok()).collect()
 }

@@ -4,7 +4,7 @@ use api_egress::header::{CONTENT_TYPE, HeaderMap, HeaderValue, LOCATION, RETRY_A
 use api_egress::{EgressClient, Method, Request, Response};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use node_base::{Duration, Timestamp};
+use node_base::{Duration, Timestamp, backoff};
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
 use serde::Deserialize;
@@ -283,8 +283,8 @@ fn location(response: &Response) -> Result<String, OrderError> {
 
 /// Reads a number of seconds. A date is ignored, which leaves the usual backoff.
 fn retry_after(response: &Response) -> Option<Duration> {
-    let seconds = header(response, RETRY_AFTER.as_str())?.trim().parse().ok()?;
-    Some(Duration::from_secs(seconds).min(RETRY_AFTER_MAX))
+    let pause = backoff::retry_after(&header(response, RETRY_AFTER.as_str())?)?;
+    Some(pause.min(RETRY_AFTER_MAX))
 }
 
 pub(crate) fn refusal(response: &Response) -> OrderError {

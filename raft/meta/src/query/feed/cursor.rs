@@ -109,7 +109,7 @@ pub(super) fn groups_differ(
     viewer: &Viewer,
     text: &str,
 ) -> Result<bool, TableError> {
-    let Some(bytes) = unhex(text) else { return Ok(false) };
+    let Some(bytes) = decode_bytes(text) else { return Ok(false) };
     let signed = &bytes[..bytes.len() - MAC];
     // A cursor of an earlier feature level says nothing about groups.
     Ok(signed.len() > FIELDS + EXPORTS
@@ -139,7 +139,7 @@ pub(super) fn write(
     }
     let mac = compute_mac(tables, &bytes)?;
     bytes.extend(mac);
-    Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(hex::encode(bytes))
 }
 
 /// Decodes a cursor. Refuses one that is forged, or belongs to another stream or history.
@@ -150,7 +150,7 @@ pub(super) fn read(
     text: &str,
 ) -> Result<Result<Position, Refusal>, TableError> {
     let invalid = |message: &str| Ok(Err(refusal(message)));
-    let Some(bytes) = unhex(text) else {
+    let Some(bytes) = decode_bytes(text) else {
         return invalid("is not a valid cursor; use one returned by this server");
     };
     let (signed, given_mac) = bytes.split_at(bytes.len() - MAC);
@@ -193,7 +193,7 @@ pub(super) fn follows_lost_change(
     (stream, head): (Stream, Position),
     text: &str,
 ) -> Result<bool, TableError> {
-    let Some(bytes) = unhex(text) else { return Ok(false) };
+    let Some(bytes) = decode_bytes(text) else { return Ok(false) };
     let (signed, given_mac) = bytes.split_at(bytes.len() - MAC);
     let (given, _) = split_groups(signed);
     let last = read_number(given, 42);
@@ -226,7 +226,7 @@ fn has_other_tag(
 
 /// Returns the share that a text names as its stream. The text is not verified.
 pub(super) fn claimed_share(text: &str) -> Option<ShareId> {
-    let bytes = unhex(text).filter(|bytes| bytes[1] == 0)?;
+    let bytes = decode_bytes(text).filter(|bytes| bytes[1] == 0)?;
     bytes[18..].first_chunk().copied().map(ShareId::from_bytes)
 }
 
@@ -241,18 +241,11 @@ pub(super) fn refusal(message: &str) -> Refusal {
     Refusal::invalid("cursor", Invalid::Rule(message.to_owned()))
 }
 
-fn unhex(text: &str) -> Option<Vec<u8>> {
+fn decode_bytes(text: &str) -> Option<Vec<u8>> {
     let lengths = [0, EXPORTS, EXPORTS + TAG].map(|optional| 2 * (FIELDS + optional + MAC));
     if !lengths.into_iter().any(|length| [length, length + 2 * GROUPS].contains(&text.len())) {
         return None;
     }
-    let digit = |byte: u8| match byte {
-        b'0'..=b'9' => Some(byte - b'0'),
-        b'a'..=b'f' => Some(byte - b'a' + 10),
-        _ => None,
-    };
-    text.as_bytes()
-        .chunks_exact(2)
-        .map(|pair| Some(digit(pair[0])? << 4 | digit(pair[1])?))
-        .collect()
+    // A cursor has one spelling.
+    hex::decode(text).ok().filter(|_| !text.contains(char::is_uppercase))
 }

@@ -75,8 +75,8 @@ fn parse_reply<T: DeserializeOwned>(reply: &FetchReply) -> Result<ProviderReply<
         200 => Ok(Ok(serde_json::from_slice(&reply.body).map_err(unreadable)?)),
         429 => {
             let header = reply.headers.iter().find(|(n, _)| n.eq_ignore_ascii_case("retry-after"));
-            let seconds = header.and_then(|(_, value)| value.trim().parse::<u64>().ok());
-            let seconds = seconds.unwrap_or(RETRY_AFTER_DEFAULT_SECONDS);
+            let pause = header.and_then(|(_, value)| node_base::backoff::retry_after(value));
+            let seconds = pause.map_or(RETRY_AFTER_DEFAULT_SECONDS, |pause| pause.as_secs());
             let message = "The identity provider is limiting requests. Try again shortly.";
             let mut error = ApiError::new(ErrorCode::RateLimited, message);
             error.more.retry_after = Some(seconds.clamp(1, RETRY_AFTER_MAX_SECONDS));

@@ -103,7 +103,7 @@ fn next_pause(failures: u32, requested: Option<Duration>, remaining: Duration) -
 }
 
 fn retry_after(response: &Response) -> Option<Duration> {
-    response.headers.get(RETRY_AFTER)?.to_str().ok()?.parse().ok().map(Duration::from_secs)
+    node_base::backoff::retry_after(response.headers.get(RETRY_AFTER)?.to_str().ok()?)
 }
 
 /// Cuts the requested range out of an entire object. A server may ignore `Range` (RFC 9110, 14.2),

@@ -317,7 +317,10 @@ fn is_throttled(response: &Response) -> bool {
 
 fn requested_pause(response: &Response, backoff: Duration) -> Option<Duration> {
     let number = |name: &str| header(response, name)?.trim().parse::<u64>().ok();
-    let seconds = |name: &str| number(name).map(|n| Duration::from_secs(n.min(PAUSE_SECONDS_MAX)));
+    let seconds = |name: &str| {
+        let pause = node_base::backoff::retry_after(header(response, name)?)?;
+        Some(pause.min(Duration::from_secs(PAUSE_SECONDS_MAX)))
+    };
     if is_throttled(response) {
         return Some(seconds("retry-after").unwrap_or(backoff));
     }

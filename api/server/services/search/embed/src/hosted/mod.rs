@@ -211,7 +211,7 @@ pub(crate) fn retry_delay(
         return None;
     }
     let text = headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok());
-    let seconds = text.and_then(|text| Duration::try_from_secs_f64(text.parse().ok()?).ok());
+    let seconds = text.and_then(backoff::retry_after);
     let date = text.and_then(|text| httpdate::parse_http_date(text).ok());
     let requested = seconds.or_else(|| date?.duration_since(now).ok()).unwrap_or_default();
     // Up to half as long again, so that nodes do not retry at the same instant.

@@ -58,7 +58,7 @@ impl<'a> Credentials<'a> {
         let authorization = format!(
             "{ALGORITHM} Credential={}/{scope}, SignedHeaders={names}, Signature={}",
             self.key_id,
-            hex(&signature),
+            hex::encode(signature),
         );
         added.push(("authorization", authorization));
         added
@@ -70,9 +70,5 @@ pub(super) fn encode_segment(segment: &str) -> String {
 }
 
 pub(crate) fn sha256_hex(bytes: &[u8]) -> String {
-    hex(digest::digest(&digest::SHA256, bytes).as_ref())
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(digest::digest(&digest::SHA256, bytes))
 }

@@ -15,7 +15,6 @@ use ring::digest::{Context, SHA256};
 use tokio::io::AsyncWriteExt;
 
 use super::no_model;
-use crate::hosted::sigv4::hex;
 
 /// Files are downloaded and hashed in parts of this size.
 const PART_BYTES: usize = 1 << 20;
@@ -220,7 +219,7 @@ async fn open_verified(path: PathBuf, sha256: Option<&'static str>) -> io::Resul
             hash.update(&part[..length]);
             offset += length as u64;
         }
-        if hex(hash.finish().as_ref()) != expected {
+        if hex::encode(hash.finish()) != expected {
             return Err(io::Error::other(format!("its SHA-256 does not match {expected}")));
         }
         Ok(file)

@@ -7,7 +7,7 @@ use zip::ZipArchive;
 use zip::result::ZipError;
 
 use super::archive::plausible_size;
-use super::binary::{Fields, legacy_text};
+use super::binary::legacy_text;
 use super::nested::{expand, read_file, read_nested};
 use crate::document::DocumentBuilder;
 use crate::error::ExtractError;
@@ -79,51 +79,31 @@ fn read_member(name: &str, content: &[u8], out: &mut DocumentBuilder) -> Result<
 
 /// Checks the first header's checksum, because old archives have no signature.
 pub(super) fn is_tar(content: &[u8]) -> bool {
-    content.get(..TAR_BLOCK_BYTES).is_some_and(|header| {
-        let summed = header[..148].iter().chain(&[b' '; 8]).chain(&header[156..]);
-        octal(&header[148..156]) == Some(summed.map(|byte| usize::from(*byte)).sum())
+    content.get(..TAR_BLOCK_BYTES).map(tar::Header::from_byte_slice).is_some_and(|header| {
+        let mut summed = header.clone();
+        summed.set_cksum();
+        header.cksum().ok() == summed.cksum().ok()
     })
 }
 
-fn octal(field: &[u8]) -> Option<usize> {
-    usize::from_str_radix(std::str::from_utf8(field).ok()?.trim_matches([' ', '\0']), 8).ok()
-}
-
-/// Reads the ustar and pax formats of POSIX, and GNU's long names.
 fn read_tar(content: &[u8], out: &mut DocumentBuilder) -> Result<(), ExtractError> {
-    let mut rest = Fields(content);
-    let mut long_name = None;
-    while !rest.0.is_empty() {
-        let header = rest.take(TAR_BLOCK_BYTES).unwrap_or_else(|| std::mem::take(&mut rest.0));
-        if header.iter().all(|byte| *byte == 0) {
-            continue;
-        }
-        let size = is_tar(header).then(|| octal(&header[124..136])).flatten();
-        let Some(data) = size.and_then(|size| rest.take(size)) else {
+    let mut archive = tar::Archive::new(Cursor::new(content));
+    // Joined archives have blocks of zeros between them.
+    archive.set_ignore_zeros(true);
+    for entry in archive.entries_with_seek().map_err(ExtractError::corrupt)? {
+        let member = entry.ok().and_then(|entry| {
+            let rest = content.get(usize::try_from(entry.raw_file_position()).ok()?..)?;
+            let data = rest.get(..usize::try_from(entry.header().entry_size().ok()?).ok()?)?;
+            Some((entry.header().entry_type(), legacy_text(&entry.path_bytes()), data))
+        });
+        let Some((kind, name, data)) = member else {
             out.skip(ExtractError::corrupt("an entry of the archive is incomplete"));
             break;
         };
-        rest.take(data.len().next_multiple_of(TAR_BLOCK_BYTES) - data.len());
-        match header[156] {
-            b'L' => long_name = Some(legacy_text(data)),
-            b'x' => {
-                let path = |line: &str| Some(line.split_once(" path=")?.1.to_owned());
-                long_name = String::from_utf8_lossy(data).lines().find_map(path);
-            }
-            b'g' | b'K' => {}
-            // Links, devices and folders.
-            b'1'..=b'6' if data.is_empty() => long_name = None,
-            _ => {
-                let name = long_name.take().unwrap_or_else(|| tar_name(header));
-                out.nest(&name, |out| read_member(&name, data, out));
-            }
+        // Links, devices and folders have no data.
+        if kind.is_file() || !(data.is_empty() || kind.is_pax_global_extensions()) {
+            out.nest(&name, |out| read_member(&name, data, out));
         }
     }
     Ok(())
-}
-
-fn tar_name(header: &[u8]) -> String {
-    let name = legacy_text(&header[..100]);
-    let has_prefix = header[257..].starts_with(b"ustar\0") && header[345] != 0;
-    if has_prefix { format!("{}/{name}", legacy_text(&header[345..500])) } else { name }
 }

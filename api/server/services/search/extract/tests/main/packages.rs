@@ -41,6 +41,8 @@ pub(crate) fn package(parts: Entries<'_>) -> Vec<u8> {
 pub(crate) fn tar_entry(name: &str, kind: u8, content: &[u8]) -> Vec<u8> {
     let mut entry = format!("{name:\0<124}{:011o}{:\0<13}{:8}", content.len(), "", "").into_bytes();
     entry.push(kind);
+    entry.resize(257, 0);
+    entry.extend(b"ustar\x0000");
     let sum: u32 = entry.iter().copied().map(u32::from).sum();
     entry[148..155].copy_from_slice(format!("{sum:06o}\0").as_bytes());
     entry.resize(512, 0);
