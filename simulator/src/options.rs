@@ -242,9 +242,22 @@ pub(crate) struct Workload {
     pub(crate) outsiders: bool,
     /// Whether files are scanned for viruses, and some of them are infected.
     pub(crate) antivirus: bool,
+    /// Never drawn. Scenarios and planted bugs set it.
+    pub(crate) directed: Option<Directed>,
     /// The longest pause between two operations of a client.
     pub(crate) pause_ms_max: u64,
     pub(crate) file_bytes_max: u64,
+}
+
+/// The workloads in `workload/directed`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Directed {
+    DropBatches,
+    ImportedAccess,
+    KeptBack,
+    LinkMarks,
+    SplitReads,
+    TenantFeed,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -532,6 +545,7 @@ impl Workload {
             recovery: jobs.happens(0.4),
             outsiders: jobs.happens(0.4),
             antivirus: false,
+            directed: None,
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

@@ -5,8 +5,9 @@ use std::sync::{Mutex, PoisonError};
 
 use node_base::plant::Bug;
 
-use crate::options::{DamageLimit, DriveTrial, Options, Seed, Workload};
+use crate::options::{DamageLimit, Directed, DriveTrial, Options, Seed, Workload};
 use crate::run::{Run, RunResult};
+use crate::scenario::directed;
 use crate::sync::script::{Obstacle, Routine, Script, SyncOptions, Theme};
 
 /// Returns a bug's name on the command line, and its description.
@@ -176,7 +177,7 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         }
         Bug::KeepDeletedTenantRows | Bug::DropImportedAcls => options.workload.tenants = true,
         Bug::KeepFirstDefaultQuota => options.workload.tenant_admins = 1,
-        Bug::ImportOverwritesEdit | Bug::ShowUnfinishedJournal => {
+        Bug::ImportOverwritesEdit | Bug::ShowUnfinishedJournal | Bug::ForgetVersionDate => {
             options = Options { length_ms: 5_000, ..quiet(options) };
             options.workload.tenant_admins = 1;
         }
@@ -187,6 +188,16 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         }
         Bug::KeepStalledScans => {
             return Run { bug: Some(bug), ..crate::scenario::scans_after_clock_ahead(seed) };
+        }
+        Bug::SkipFollowerQuorum => return Run { bug: Some(bug), ..directed::split_reads(seed) },
+        Bug::ForgetLinkMark => options = directed::alone(seed, 1, Directed::LinkMarks),
+        Bug::ReuseDroppedFolder => options = directed::alone(seed, 1, Directed::DropBatches),
+        Bug::ForgetRelease => options = directed::alone(seed, 1, Directed::KeptBack),
+        Bug::KeepFormerLogin | Bug::ForgetImportOverride | Bug::IgnoreGroupBond => {
+            options = directed::alone(seed, 1, Directed::ImportedAccess);
+        }
+        Bug::ReuseTenantPosition | Bug::ForgetGroupLogStart | Bug::ForgetGroupChange => {
+            options = directed::alone(seed, 1, Directed::TenantFeed);
         }
         Bug::ForgetBrandColor => options.workload.tenants = true,
         Bug::StaleJobHolder | Bug::SkipBulkTask => options.workload.jobs = true,
@@ -252,17 +263,6 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         | Bug::CollectPinned
         | Bug::CountOnce
         | Bug::SkipChange
-        | Bug::SkipFollowerQuorum
-        | Bug::ForgetLinkMark
-        | Bug::ReuseDroppedFolder
-        | Bug::ForgetRelease
-        | Bug::KeepFormerLogin
-        | Bug::ForgetVersionDate
-        | Bug::ForgetImportOverride
-        | Bug::IgnoreGroupBond
-        | Bug::ReuseTenantPosition
-        | Bug::ForgetGroupLogStart
-        | Bug::ForgetGroupChange
         | Bug::CompleteFailedBackup
         | Bug::SkipConversion => {}
     }
@@ -304,14 +304,15 @@ fn with_full_drives(drawn: Options, nodes: u64) -> Options {
 }
 
 /// Whether a run without a bug has no violation. Many bugs share that run, so it is made once.
-fn is_clean(options: &Options) -> bool {
-    static CLEAN: Mutex<Vec<Options>> = Mutex::new(Vec::new());
+fn is_clean(run: &Run) -> bool {
+    static CLEAN: Mutex<Vec<Run>> = Mutex::new(Vec::new());
+    let run = Run { bug: None, ..run.clone() };
     let clean = || CLEAN.lock().unwrap_or_else(PoisonError::into_inner);
-    if clean().contains(options) {
+    if clean().contains(&run) {
         return true;
     }
-    let is_clean = Run::of(options.clone()).run().violations.is_empty();
-    clean().extend(is_clean.then(|| options.clone()));
+    let is_clean = run.run().violations.is_empty();
+    clean().extend(is_clean.then_some(run));
     is_clean
 }
 
@@ -324,7 +325,7 @@ pub(crate) fn search(injection: Injection, from: u64) -> Option<(u64, Run, RunRe
         (run.options.workload.backups || !needs_backups).then_some(())?;
         let result = run.run();
         // A seed that also fails without the bug proves nothing.
-        let is_found = !result.violations.is_empty() && is_clean(&run.options);
+        let is_found = !result.violations.is_empty() && is_clean(&run);
         is_found.then_some((number + 1, run, result))
     })
 }

@@ -7,6 +7,7 @@ use crate::history::LinkEvent;
 const LIMITED: &str = "a link counts every download and never exceeds its limit";
 const CONFINED: &str = "a link shows only what its creator may share now, and nothing restricted";
 const SEPARATE: &str = "each visitor of a drop zone gets one folder of their own";
+const PLACED: &str = "a drop zone stores each file of a batch once, at its path";
 const ANSWERED: &str = "a file from a drop zone has its sender's answer";
 const STATED_IN: &str = "deploy/manual/user/links.md";
 
@@ -30,11 +31,15 @@ pub(super) fn check(events: &[LinkEvent]) -> Vec<Violation> {
             LinkEvent::Dropped { link, accepted, senders } if !are_separate(accepted, senders) => {
                 (SEPARATE, link, format!("accepted {accepted:?}, and has folders of {senders:?}"))
             }
+            LinkEvent::Batched { link, sent, stored } if sent != stored => {
+                (PLACED, link, format!("accepted {sent:?}, and has {stored:?}"))
+            }
             LinkEvent::Answered { link, is_stored: false } => {
                 (ANSWERED, link, "stored a file without its answer".to_owned())
             }
             LinkEvent::Raced { .. }
             | LinkEvent::Answered { .. }
+            | LinkEvent::Batched { .. }
             | LinkEvent::Shown { .. }
             | LinkEvent::Dropped { .. } => {
                 return None;

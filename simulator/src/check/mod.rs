@@ -28,6 +28,7 @@
 //! | [`tenants`] | the purge of a tenant finishes and leaves no row |
 //! | [`encryption`] | no shard with an old key remains after a conversion |
 //! | [`antivirus`] | every version gets a verdict, and infected content is withheld |
+//! | [`expectations`] | each read of a directed workload has its one correct result |
 //! | [`clock`] | an unconfirmed jump of all clocks deletes nothing |
 //! | [`raft`] | the safety properties of the Raft paper's figure 3 hold throughout |
 //! | [`liveness`] | requests finish, and metadata and storage converge in bounded time |
@@ -48,6 +49,7 @@ mod drives;
 pub(crate) mod dump;
 mod durability;
 mod encryption;
+mod expectations;
 mod folder_tokens;
 mod garbage;
 mod holds;
@@ -259,6 +261,7 @@ fn check_observations(history: &History) -> Vec<Violation> {
     violations.extend(comments::check(&history.comments));
     violations.extend(outsiders::check(&history.visits));
     violations.extend(saves::check(&history.saves));
+    violations.extend(expectations::check(&history.expectations));
     violations.extend(antivirus::check_downloads(&history.scans));
     violations
 }

@@ -274,6 +274,16 @@ impl PlannedFault {
         Self { number, at_ms, for_ms, fault: Fault::Pause(pause::Pause { node }) }
     }
 
+    pub(crate) fn partition(
+        number: usize,
+        [from, to]: [Vec<NodeId>; 2],
+        at_ms: u64,
+        for_ms: u64,
+    ) -> Self {
+        let fault = Fault::Network(network::Network::Partition { from, to, both_ways: true });
+        Self { number, at_ms, for_ms, fault }
+    }
+
     pub(crate) fn clock(number: usize, node: NodeId, span: (u64, u64), skew_ms: i64) -> Self {
         let (at_ms, for_ms) = span;
         Self { number, at_ms, for_ms, fault: Fault::Clock(clock::Clock { node, skew_ms }) }

@@ -49,7 +49,25 @@ pub(crate) struct History {
     pub(crate) recoveries: Vec<sharing::RecoveryRound>,
     pub(crate) visits: Vec<sharing::Visit>,
     pub(crate) scans: Vec<ScanEvent>,
+    pub(crate) expectations: Vec<Expectation>,
     pub(crate) upgrade: UpgradeProgress,
+}
+
+/// A promise of the product, and the document that makes it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Rule {
+    pub(crate) guarantee: &'static str,
+    pub(crate) stated_in: &'static str,
+}
+
+/// A read that has only one correct result.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Expectation {
+    pub(crate) rule: Rule,
+    /// A route or an id, as it appears in the trace.
+    pub(crate) subject: String,
+    pub(crate) expected: serde_json::Value,
+    pub(crate) found: serde_json::Value,
 }
 
 /// A download of content whose verdict the client knew beforehand.
@@ -115,6 +133,8 @@ pub(crate) enum LinkEvent {
     /// Visitors sent folders of one name, and `accepted` names those who got a success. `senders`
     /// has the sender of each folder in the upload-only link's folder.
     Dropped { link: String, accepted: Vec<String>, senders: Vec<String> },
+    /// Visitors sent batches of files. Both lists are sorted, and name a folder by its sender.
+    Batched { link: String, sent: Vec<String>, stored: Vec<String> },
     /// A file was sent with an answer to the link's question, and has arrived.
     Answered { link: String, is_stored: bool },
 }

@@ -2,12 +2,13 @@
 //! found. Each title names the cluster, the fault and the expected outcome.
 
 mod damage;
+pub(crate) mod directed;
 mod leases;
 mod power;
 mod timing;
 mod voters;
 
-use crate::options::{DamageLimit, Members, Options, Rates, Seed, Workload};
+use crate::options::{DamageLimit, Directed, Members, Options, Rates, Seed, Workload};
 use crate::run::{Run, RunResult};
 
 pub(crate) use timing::scans_after_clock_ahead;
@@ -94,6 +95,36 @@ pub(crate) const ALL: &[Scenario] = &[
         name: "scans-after-a-clock-ahead",
         title: "the only clock is ten minutes ahead and is corrected: no virus scan waits for it",
         runs: || (1..=3).map(Seed).map(scans_after_clock_ahead).collect(),
+    },
+    Scenario {
+        name: "link-marks",
+        title: "nodes fail, and a linked folder loses a reader: what the link left out stays hidden",
+        runs: || directed::with_faults(Directed::LinkMarks),
+    },
+    Scenario {
+        name: "drop-batches",
+        title: "nodes fail, and visitors send batches to a drop zone: each file arrives once",
+        runs: || directed::with_faults(Directed::DropBatches),
+    },
+    Scenario {
+        name: "kept-back-items",
+        title: "nodes fail, and a connector keeps items back: a release lasts until a move",
+        runs: || directed::with_faults(Directed::KeptBack),
+    },
+    Scenario {
+        name: "imported-access",
+        title: "nodes fail, and an import sets user names and access: neither outlasts its reason",
+        runs: || directed::with_faults(Directed::ImportedAccess),
+    },
+    Scenario {
+        name: "feed-of-all-shares",
+        title: "nodes fail, and a reader's groups change: the feed reports a lost share",
+        runs: || directed::with_faults(Directed::TenantFeed),
+    },
+    Scenario {
+        name: "two-of-five-cut-off",
+        title: "two of five voters are cut off, also with the leader: they serve no stale reads",
+        runs: || (1..=3).map(Seed).map(directed::split_reads).collect(),
     },
 ];
 

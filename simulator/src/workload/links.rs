@@ -73,6 +73,65 @@ async fn set_up(owner: JsonClient, creator: JsonClient) -> Option<Fixture> {
     Some(Fixture { folder: folder(0)?.to_owned(), owner, creator, share })
 }
 
+/// Three visitors send a batch of files to a drop zone at once, with folders of the same names.
+pub(super) async fn drop_batches(owner: &JsonClient) -> Option<()> {
+    let share = Box::pin(super::jobs::create_share(owner)).await?;
+    let folder = json!({"share_id": share, "name": "zone"});
+    let zone = owner.change(Method::POST, "/folders", &folder).await.text("id")?;
+    let body = json!({
+        "resource_type": "folder", "resource_id": zone, "share_id": share, "link_type": "UPLOAD",
+    });
+    let created = owner.change(Method::POST, "/external/links", &body).await;
+    let (link, token) = (created.text("id")?, created.text("token")?);
+    let visitors = ["a", "b", "c"].map(|name| Box::pin(send_batch(owner, &token, name)));
+    let batches: Option<Vec<_>> = join_all(visitors).await.into_iter().collect();
+    let mut sent = batches?.concat();
+    let mut stored = Box::pin(list_dropped(owner, zone)).await?;
+    sent.sort();
+    stored.sort();
+    owner.actor().shared.note_link(LinkEvent::Batched { link, sent, stored });
+    Some(())
+}
+
+/// Returns the paths that the files must get, with the visitor's name for the top folder.
+async fn send_batch(api: &JsonClient, token: &str, name: &str) -> Option<Vec<String>> {
+    let paths = |top: &str| {
+        vec![format!("{top}/1"), format!("{top}/2"), format!("{top}/May/3"), format!("{name}4")]
+    };
+    let items: Vec<Value> = paths("Receipts").iter().map(|path| json!({"path": path})).collect();
+    let mut fields = vec![
+        ("sender_name", "text/plain", Bytes::from(name.to_owned())),
+        ("batch", "text/plain", Bytes::from(name.repeat(16))),
+        ("items", "application/json", Bytes::from(json!(items).to_string())),
+    ];
+    let content = |_| ("content", "application/octet-stream", Bytes::from(api.unique("receipt")));
+    fields.extend(items.iter().map(content));
+    let request = multipart(format!("/external/{token}/upload/batch"), &fields);
+    let key = api.unique("batch of a visitor").replace(' ', "-");
+    let sent = api.send(&request.with_key(key)).await;
+    let results = sent.body["results"].as_array()?;
+    results.iter().all(|result| result["received"] == true).then(|| paths(name))
+}
+
+/// Returns the paths of a drop zone's files, with its sender's name for each top folder.
+async fn list_dropped(api: &JsonClient, zone: String) -> Option<Vec<String>> {
+    let (mut files, mut folders) = (Vec::new(), vec![(zone, String::new())]);
+    while let Some((folder, prefix)) = folders.pop() {
+        let listing = api.get(&format!("/folders/{folder}/children")).await;
+        for item in listing.body["items"].as_array()? {
+            let name = item["name"].as_str()?;
+            if item["type"] == "file" {
+                files.push(format!("{prefix}{name}"));
+            } else {
+                let sender = item["sender"]["name"].as_str().filter(|_| prefix.is_empty());
+                let path = format!("{prefix}{}/", sender.unwrap_or(name));
+                folders.push((item["id"].as_str()?.to_owned(), path));
+            }
+        }
+    }
+    Some(files)
+}
+
 impl Fixture {
     /// Returns the new link's path for its owners, and for its visitors.
     async fn create(&self, max_downloads: Option<u64>) -> Option<(String, String)> {

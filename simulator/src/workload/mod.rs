@@ -34,6 +34,7 @@
 //! | [`layout`] | drains a drive; stages and applies layout changes |
 //! | [`tenant_admin`] | changes users, groups, quotas and tenants, and reads them back |
 //! | [`imports`] | repeats an import's commands around a user's edits; runs with [`tenant_admin`] |
+//! | [`directed`] | series of requests that only scenarios and planted bugs run |
 //!
 //! A new workload needs a module with `run`, a field in [`Workload`], and a call in [`Clients`].
 
@@ -44,6 +45,7 @@ mod backups;
 mod comments;
 mod conflicts;
 mod deleter;
+mod directed;
 mod domains;
 mod encryption;
 mod feed_follower;
@@ -85,7 +87,7 @@ use crate::client::request::Request;
 use crate::client::{Client, Person, sign_in};
 use crate::cluster::Cluster;
 use crate::history::History;
-use crate::options::{Options, Workload};
+use crate::options::{Directed, Options, Workload};
 use json_client::JsonClient;
 use replica::Replica;
 use run_state::{Actor, GrantMethod, ShareKind, ShareSpec, SharedState};
@@ -300,6 +302,7 @@ impl Clients {
             workers.push(cluster.spawn(sign_ins::run(JsonClient::new(self.actor(0)))));
         }
         workers.extend(self.start_features(workload));
+        workers.extend(workload.directed.map(|kind| self.start_directed(kind)));
         workers.extend(workload.antivirus.then(|| self.start_antivirus()).into_iter().flatten());
         for (n, share) in unmodeled.into_iter().enumerate() {
             self.feed_followers.push(cluster.spawn(feed_follower::run(self.actor(n), share)));
@@ -380,6 +383,12 @@ impl Clients {
             workers.push(cluster.spawn(share_admin::run(JsonClient::new(self.actor(1)), guest)));
         }
         workers
+    }
+
+    fn start_directed(&self, kind: Directed) -> Task<()> {
+        let [owner, reader] = [0, 1].map(|person| JsonClient::new(self.actor(person)));
+        let team = directed::Team { admin: self.admin_client(), owner, reader };
+        self.cluster.spawn(directed::run(team, kind))
     }
 
     fn start_antivirus(&self) -> [Task<()>; 2] {

@@ -3,6 +3,7 @@
 mod calls;
 mod decoding;
 mod determinism;
+mod directed;
 mod fresh_seeds;
 mod one_tree;
 mod pinned_seeds;
