@@ -2,9 +2,8 @@
 
 use api_types::v1::ResourceType;
 use api_types::v1::access::{
-    AccessPreview, AccessPreviewRequest, AccessReportFormat, AccessReportQuery,
-    DetailedAccessPreview, ItemAccessReport, ReaderComparison, ReaderComparisonQuery,
-    UserAccessReport,
+    AccessPreviewRequest, AccessReportFormat, AccessReportQuery, DetailedAccessPreview,
+    ItemAccessReport, ReaderComparison, ReaderComparisonQuery, UserAccessReport,
 };
 use api_types::v1::permissions::InheritanceQuery;
 
@@ -72,26 +71,6 @@ impl Client {
 
     /// Returns who would gain or lose access through the changes, without making them.
     pub async fn preview_access(
-        &self,
-        request: &AccessPreviewRequest,
-    ) -> Result<AccessPreview, CallError> {
-        self.preview_access_with(request, InheritanceQuery::default()).await
-    }
-
-    /// Like [`Client::preview_access`], with options for the changes that turn inheritance off.
-    ///
-    /// # Errors
-    /// As [`Client::ask`].
-    pub async fn preview_access_with(
-        &self,
-        request: &AccessPreviewRequest,
-        query: InheritanceQuery,
-    ) -> Result<AccessPreview, CallError> {
-        Ok(self.preview_access_in_detail(request, query).await?.preview)
-    }
-
-    /// Like [`Client::preview_access_with`], and names the links that the changes would disable.
-    pub async fn preview_access_in_detail(
         &self,
         request: &AccessPreviewRequest,
         query: InheritanceQuery,

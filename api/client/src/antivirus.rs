@@ -14,8 +14,7 @@ use crate::error::CallError;
 const ADMIN: &str = "admin";
 const ANTIVIRUS: &str = "antivirus";
 
-/// Each method fails as [`Client::ask`] does. See [`CallError::is_unknown_route`] for servers
-/// without virus scanning.
+/// Each method fails as [`Client::ask`] does.
 impl Client {
     /// Returns the states of the files' current versions. A file without a state is left out.
     pub async fn scan_states(&self, file_ids: &[String]) -> Result<Vec<ScanState>, CallError> {

@@ -1,7 +1,7 @@
 //! The audit log, its webhooks, and content rules. All calls need a tenant administrator.
 
 use api_types::v1::PageQuery;
-use api_types::v1::actors::AttributedEventList;
+use api_types::v1::actors::EventList;
 use api_types::v1::audit::EventsQuery;
 use api_types::v1::audit_trail::{
     AuditExportQuery, AuditSettings, AuditVerification, AuditVerifyQuery, PatchAuditSettings,
@@ -9,7 +9,7 @@ use api_types::v1::audit_trail::{
 use api_types::v1::content_rules::{ContentRule, ContentRuleList, CreateContentRule};
 use api_types::v1::webhooks::{
     CreateWebhook, DeliveriesQuery, RetryWebhook, Webhook, WebhookDelivery, WebhookDeliveryList,
-    WebhookDetails, WebhookList, WebhookPage,
+    WebhookList,
 };
 use serde::Serialize;
 
@@ -35,7 +35,7 @@ impl Client {
         &self,
         filter: &EventsQuery,
         more: &AuditExportQuery,
-    ) -> Result<AttributedEventList, CallError> {
+    ) -> Result<EventList, CallError> {
         self.ask(events_call(filter, more)).await
     }
 
@@ -68,12 +68,6 @@ impl Client {
     pub async fn webhooks(&self) -> Result<Vec<Webhook>, CallError> {
         let call = |page: PageQuery| Call::get(&["webhooks"]).query(&page);
         self.all_pages(call, |page: WebhookList| (page.webhooks, page.total)).await
-    }
-
-    /// Lists all webhooks and SIEM sinks with what waits for them.
-    pub async fn webhook_details(&self) -> Result<Vec<WebhookDetails>, CallError> {
-        let call = |page: PageQuery| Call::get(&["webhooks"]).query(&page);
-        self.all_pages(call, |page: WebhookPage| (page.webhooks, page.total)).await
     }
 
     pub async fn create_webhook(&self, webhook: &CreateWebhook) -> Result<Webhook, CallError> {

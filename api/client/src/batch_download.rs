@@ -20,7 +20,7 @@ impl Client {
     /// bytes each.
     ///
     /// # Errors
-    /// As [`Client::ask`]. See [`CallError::is_unknown_route`] for servers without batch downloads.
+    /// As [`Client::ask`].
     pub async fn download_batch(&self, file_ids: Vec<String>) -> Result<BatchFiles, CallError> {
         self.request_batch(file_ids, false).await
     }

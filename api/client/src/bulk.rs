@@ -4,7 +4,7 @@ use api_types::v1::bulk::{BulkOperation, BulkQuery, BulkRequest, BulkResult};
 use api_types::v1::trash::{
     EmptyTrash, EmptyTrashPreview, EmptyTrashQuery, TrashItems, TrashItemsQuery,
 };
-use api_types::v1::versions::TrashItem;
+use api_types::v1::versions::TrashEntry;
 
 use crate::Client;
 use crate::call::Call;
@@ -43,7 +43,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::ask`].
-    pub async fn trash_items(&self, query: &TrashItemsQuery) -> Result<Vec<TrashItem>, CallError> {
+    pub async fn trash_items(&self, query: &TrashItemsQuery) -> Result<Vec<TrashEntry>, CallError> {
         let (mut query, mut items) = (query.clone(), Vec::new());
         query.limit = Some(TRASH_PAGE);
         loop {

@@ -161,7 +161,7 @@ impl Call {
         self.header("accept-encoding", ZSTD.to_owned())
     }
 
-    /// Lets the server shorten the response (RFC 7240). An older server ignores this.
+    /// Lets the server shorten the response (RFC 7240).
     pub(crate) fn minimal(self) -> Self {
         self.header("prefer", "return=minimal".to_owned())
     }

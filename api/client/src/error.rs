@@ -1,11 +1,10 @@
 //! The errors of building a client and of its requests.
 
 use api_types::v1::auth::TokenRefusal;
-use api_types::v1::error::{ErrorBody, ErrorCode, WAIT_DIMENSION};
+use api_types::v1::error::{ErrorBody, ErrorCode};
 use api_types::v1::reason::{Reason, UNKNOWN_ROUTE};
 use node_base::Duration;
 
-use crate::released_wording::reason_from_released_wording;
 use crate::tls::TlsProblem;
 
 /// Invalid settings, or a failure to set up TLS.
@@ -45,29 +44,14 @@ impl Refusal {
         self.body.as_ref().map(|body| body.error.code)
     }
 
-    /// Returns the cause. It is derived from the message for a server up to version 0.4.0, and
-    /// without [`Client::with_error_reasons`](crate::Client::with_error_reasons).
+    /// Returns the cause that the server gave.
     pub fn reason(&self) -> Reason {
-        let Some(body) = &self.body else { return Reason::default() };
-        let sent = body.error.dimension.as_deref().and_then(|it| serde_json::from_str(it).ok());
-        sent.unwrap_or_else(|| reason_from_released_wording(body.error.code, &body.sentence()))
-    }
-
-    /// Attaches the reason that the server sent.
-    ///
-    /// A new field would break programs that construct this struct or its body, so the reason is
-    /// kept as JSON in the body's `dimension`. The three codes that use that field keep it, and
-    /// have no specific reason.
-    #[must_use]
-    pub fn with_reason(mut self, reason: Option<&Reason>) -> Self {
-        if let Some(body) = self.body.as_mut().filter(|it| it.error.dimension.is_none()) {
-            body.error.dimension = reason.and_then(|reason| serde_json::to_string(reason).ok());
+        match self.body.as_ref().map(|body| &body.error) {
+            Some(error) if !error.reason.is_empty() => {
+                Reason { name: error.reason.clone(), params: error.params.clone() }
+            }
+            _ => Reason::default(),
         }
-        self
-    }
-
-    pub(crate) fn is_index_behind(&self) -> bool {
-        self.body.as_ref().is_some_and(|it| it.error.dimension.as_deref() == Some(WAIT_DIMENSION))
     }
 }
 
@@ -111,19 +95,7 @@ pub enum CallError {
 impl CallError {
     /// Returns the server's error code, if it sent one.
     pub fn code(&self) -> Option<ErrorCode> {
-        match self {
-            Self::Refused(refusal) => refusal.code(),
-            Self::Unreachable { .. }
-            | Self::Silent
-            | Self::NotRenewed
-            | Self::Interrupted(_)
-            | Self::Elsewhere { .. }
-            | Self::Unreadable { .. }
-            | Self::Hidden { .. }
-            | Self::Truncated { .. }
-            | Self::Malformed(_)
-            | Self::Unwritable { .. } => None,
-        }
+        if let Self::Refused(refusal) = self { refusal.code() } else { None }
     }
 
     /// Returns the cause of a rejection; for other errors it is unspecified.
@@ -133,19 +105,7 @@ impl CallError {
 
     /// Returns the HTTP status of an error response.
     pub fn status(&self) -> Option<u16> {
-        match self {
-            Self::Refused(refusal) => Some(refusal.status),
-            Self::Unreachable { .. }
-            | Self::Silent
-            | Self::NotRenewed
-            | Self::Interrupted(_)
-            | Self::Elsewhere { .. }
-            | Self::Unreadable { .. }
-            | Self::Hidden { .. }
-            | Self::Truncated { .. }
-            | Self::Malformed(_)
-            | Self::Unwritable { .. } => None,
-        }
+        if let Self::Refused(refusal) = self { Some(refusal.status) } else { None }
     }
 
     /// Why the TLS handshake failed, if that is the cause.
@@ -164,12 +124,6 @@ impl CallError {
     /// other responses with status 403, this says nothing about the requested item.
     pub fn is_suspended(&self) -> bool {
         self.code() == Some(ErrorCode::AuthzUserSuspended)
-    }
-
-    /// Whether a search's `wait_ms` ran out before the index caught up. The client does not retry
-    /// such a search, because the caller has set that limit.
-    pub fn is_index_behind(&self) -> bool {
-        matches!(self, Self::Refused(refusal) if refusal.is_index_behind())
     }
 
     /// Whether a later retry may succeed: the server was unreachable, unavailable or busy.

@@ -176,20 +176,13 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::ask`].
-    pub async fn trash(&self, share: &str) -> Result<Vec<Item>, CallError> {
-        Ok(self.trash_entries(share).await?.into_iter().map(|entry| entry.item).collect())
-    }
-
-    /// The same, with when and by whom each item was deleted.
-    ///
-    /// # Errors
-    /// As [`Client::ask`].
     pub async fn trash_entries(&self, share: &str) -> Result<Vec<TrashEntry>, CallError> {
         let mut query = api_types::v1::trash::TrashItemsQuery::default();
         query.share_id = Some(share.to_owned());
         match self.trash_items(&query).await {
+            // Servers of 1.0.0 lack this route.
             Err(error) if error.is_unknown_route() => {}
-            found => return Ok(found?.into_iter().map(TrashEntry::from).collect()),
+            found => return found,
         }
         let call = |PageQuery { limit, offset }| {
             Call::get(&["trash"]).query(&TrashQuery { share_id: share.to_owned(), limit, offset })

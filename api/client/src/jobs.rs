@@ -2,7 +2,6 @@
 
 use api_types::v1::folders::Target;
 use api_types::v1::jobs::{Job, JobList, JobScope, JobsQuery};
-use api_types::v1::reason::WithReason;
 use api_types::v1::{DeleteQuery, Item, ItemType, PageQuery};
 use serde::Deserialize;
 
@@ -11,8 +10,8 @@ use crate::call::Call;
 use crate::error::CallError;
 use crate::items::collection;
 
-/// The response to an operation that may continue in the background. Small operations, and all
-/// operations on a server without jobs, are done when the response arrives.
+/// The response to an operation that may continue in the background. Small operations are done
+/// when the response arrives.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(untagged)]
 pub enum Started<T> {
@@ -92,7 +91,7 @@ impl Client {
     /// Lists jobs, newest first.
     ///
     /// # Errors
-    /// As [`Client::ask`]; see [`CallError::is_unknown_route`] for servers without jobs.
+    /// As [`Client::ask`].
     pub async fn jobs(&self, scope: JobScope) -> Result<Vec<Job>, CallError> {
         let call = |PageQuery { limit, offset }| {
             Call::get(&["jobs"]).query(&JobsQuery { scope, status: None, limit, offset })
@@ -105,14 +104,6 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`].
     pub async fn job(&self, id: &str) -> Result<Job, CallError> {
-        self.ask(Call::get(&["jobs", id])).await
-    }
-
-    /// Like [`Client::job`], with the reason of a failure.
-    ///
-    /// # Errors
-    /// As [`Client::ask`].
-    pub async fn job_with_reason(&self, id: &str) -> Result<WithReason<Job>, CallError> {
         self.ask(Call::get(&["jobs", id])).await
     }
 

@@ -40,7 +40,6 @@ mod offboarding;
 mod pages;
 mod permissions;
 mod quotas;
-mod released_wording;
 mod retry;
 mod search;
 mod send;
@@ -76,9 +75,7 @@ pub use download::Download;
 pub use error::{BuildError, CallError, Refusal};
 pub use history::TaggedItem;
 pub use jobs::Started;
-pub use listing::Lookup;
 pub use network::{Network, ProxyResolver};
-pub use released_wording::reason_from_released_wording;
 pub use retry::Patience;
 pub use sync::SnapshotLines;
 pub use throttle::RATE_MIN;
@@ -172,9 +169,6 @@ struct Inner {
     /// Locked during a renewal. Holds the idempotency key until a response arrives.
     renewing: tokio::sync::Mutex<Option<String>>,
     failed_renewals: AtomicUsize,
-    /// The server has no path lookup.
-    lacks_lookup: AtomicBool,
-    keeps_reasons: AtomicBool,
     is_importing: AtomicBool,
     /// For each address, whether its last response advertised compressed request bodies.
     accepts_zstd: Vec<AtomicBool>,
@@ -247,21 +241,11 @@ impl Client {
             credentials: RwLock::new(settings.credentials),
             renewing: tokio::sync::Mutex::new(None),
             failed_renewals: AtomicUsize::new(0),
-            lacks_lookup: AtomicBool::new(false),
-            keeps_reasons: AtomicBool::new(false),
             is_importing: AtomicBool::new(false),
             retry_policy: settings.patience,
             machine,
             counters: Arc::default(),
         })))
-    }
-
-    /// Makes this client and its clones keep the server's reasons for [`CallError::reason`]. It is
-    /// optional because it fills a field that older programs read: see [`Refusal::with_reason`].
-    #[must_use]
-    pub fn with_error_reasons(self) -> Self {
-        self.0.keeps_reasons.store(true, Ordering::Relaxed);
-        self
     }
 
     /// Returns the bytes transferred so far, including retries.

@@ -15,7 +15,7 @@ impl Client {
     /// Creates a link.
     ///
     /// # Errors
-    /// As [`Client::ask`]; see [`CallError::is_unknown_route`] for servers without links.
+    /// As [`Client::ask`].
     pub async fn create_link(&self, link: &CreateLink) -> Result<Link, CallError> {
         self.ask(Call::post(&["external", "links"]).json(link)?).await
     }

@@ -45,7 +45,7 @@ impl Client {
     /// Lists who has which file of a share open in a synced folder.
     ///
     /// # Errors
-    /// As [`Client::ask`]. Servers up to release 0.5.0 respond with 404.
+    /// As [`Client::ask`].
     pub async fn open_files(&self, share: &str) -> Result<Vec<Lock>, CallError> {
         let call = |page: PageQuery| Call::get(&["shares", share, "open-files"]).query(&page);
         self.all_pages(call, |page: LockList| (page.locks, page.total)).await

@@ -1,8 +1,8 @@
 //! The inbox, followed items and notification preferences.
 
 use api_types::v1::notices::{
-    DetailedNoticeList, Follow, FollowList, MarkNoticesRead, NoticeList, NoticePreferences,
-    NoticesQuery, PatchNoticePreferences,
+    Follow, FollowList, MarkNoticesRead, NoticeList, NoticePreferences, NoticesQuery,
+    PatchNoticePreferences,
 };
 
 use crate::Client;
@@ -13,19 +13,8 @@ impl Client {
     /// Returns a page of the caller's inbox, newest first.
     ///
     /// # Errors
-    /// As [`Client::ask`]; see [`CallError::is_unknown_route`] for servers without notices.
+    /// As [`Client::ask`].
     pub async fn notices(&self, query: &NoticesQuery) -> Result<NoticeList, CallError> {
-        self.ask(Call::get(&["users", "me", "notices"]).query(query)).await
-    }
-
-    /// Like [`Client::notices`], with the details of each notice.
-    ///
-    /// # Errors
-    /// As [`Client::notices`].
-    pub async fn detailed_notices(
-        &self,
-        query: &NoticesQuery,
-    ) -> Result<DetailedNoticeList, CallError> {
         self.ask(Call::get(&["users", "me", "notices"]).query(query)).await
     }
 

@@ -34,7 +34,7 @@ impl Client {
     /// Returns where the server carried an item's restrictions over from.
     ///
     /// # Errors
-    /// As [`Client::ask`]. Servers up to release 0.2.0 respond with 404.
+    /// As [`Client::ask`].
     pub async fn restriction_origin(
         &self,
         kind: ResourceType,
@@ -46,7 +46,7 @@ impl Client {
     /// Lists the items of a share whose restrictions the server carried over from another item.
     ///
     /// # Errors
-    /// As [`Client::ask`]. Servers up to release 0.5.0 respond with 404.
+    /// As [`Client::ask`].
     pub async fn carried_restrictions(
         &self,
         share: &str,

@@ -100,7 +100,6 @@ fn attempts_per_round(addresses: usize) -> u32 {
 /// Classifies a response by its error code, or by its status if it has none.
 fn classify(refusal: &Refusal) -> Retry {
     match (refusal.code(), refusal.status) {
-        _ if refusal.is_index_behind() => Retry::No,
         (Some(code), _) => code.retry(),
         (None, 429) => Retry::Later,
         (None, 500..=506 | 508..=599) => Retry::IfIdempotent,
@@ -137,7 +136,8 @@ mod tests {
     fn permanent_errors_are_not_retried() {
         for code in ErrorCode::ALL {
             let again = after(1, code, true, 1) != Next::GiveUp;
-            assert_eq!(again, code.status() >= 500 && code.status() != 507 || code.status() == 429);
+            let is_outage = code.status() >= 500 && code.status() != 507;
+            assert_eq!(again, is_outage && code != ErrorCode::IndexBehind || code.status() == 429);
         }
     }
 

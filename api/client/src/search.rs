@@ -1,8 +1,7 @@
 //! Search. The queries are POSTs that change nothing, so they need no idempotency key.
 
 use api_types::v1::search::{
-    SearchHealth, SearchPage, SearchRequest, SearchResults, SemanticPage, SemanticRequest,
-    SemanticResults,
+    SearchHealth, SearchRequest, SearchResults, SemanticRequest, SemanticResults,
 };
 use api_types::v1::text::{FileText, TextQuery};
 use api_types::v1::vectorization::{CreateProvider, Provider, ProviderList, ProviderTest};
@@ -36,25 +35,6 @@ impl Client {
         self.ask(Call::post(&["search", "hybrid"]).unkeyed().json(request)?).await
     }
 
-    /// Like [`Client::search`], with highlighted names and a spelling suggestion.
-    ///
-    /// # Errors
-    /// As [`Client::ask`].
-    pub async fn search_page(&self, request: &SearchRequest) -> Result<SearchPage, CallError> {
-        self.ask(Call::post(&["search"]).unkeyed().json(request)?).await
-    }
-
-    /// Like [`Client::search_hybrid`], with highlighted names and a spelling suggestion.
-    ///
-    /// # Errors
-    /// As [`Client::ask`].
-    pub async fn search_hybrid_page(
-        &self,
-        request: &SearchRequest,
-    ) -> Result<SearchPage, CallError> {
-        self.ask(Call::post(&["search", "hybrid"]).unkeyed().json(request)?).await
-    }
-
     /// Searches passages by meaning.
     ///
     /// # Errors
@@ -63,17 +43,6 @@ impl Client {
         &self,
         request: &SemanticRequest,
     ) -> Result<SemanticResults, CallError> {
-        self.ask(Call::post(&["search", "semantic"]).unkeyed().json(request)?).await
-    }
-
-    /// Like [`Client::search_semantic`], with the number of awaited files that still need OCR.
-    ///
-    /// # Errors
-    /// As [`Client::search_semantic`].
-    pub async fn search_semantic_page(
-        &self,
-        request: &SemanticRequest,
-    ) -> Result<SemanticPage, CallError> {
         self.ask(Call::post(&["search", "semantic"]).unkeyed().json(request)?).await
     }
 

@@ -5,8 +5,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use api_types::v1::error::{ErrorBody, ErrorCode, INDEX_BEHIND, KEY_UNAVAILABLE, LOCKED};
-use api_types::v1::reason::WithReason;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream;
@@ -169,7 +167,7 @@ impl Client {
                 }
                 Err(error) => error,
             };
-            // An older node behind the same address takes a compressed body for a malformed one,
+            // A proxy, or another node behind the same address, may reject a compressed body,
             // and may close the connection before it has read all of it.
             if compressed.is_some() && !matches!(error.status(), Some(401 | 429 | 503)) {
                 state.may_compress = false;
@@ -322,11 +320,9 @@ impl Client {
             _ => self.body_up_to(response, ERROR_BODY_MAX).await,
         };
         let bytes = body.unwrap_or_default();
-        let body = serde_json::from_slice(&bytes).ok().or_else(|| extended_body(&bytes));
+        let body = serde_json::from_slice(&bytes).ok();
         let oauth = serde_json::from_slice(&bytes).ok();
-        let (body, reason) = body.map_or((None, None), |it| (Some(it.value), it.reason));
-        let reason = reason.filter(|_| self.0.keeps_reasons.load(Ordering::Relaxed));
-        Refusal { status, body, oauth, retry_after }.with_reason(reason.as_ref())
+        Refusal { status, body, oauth, retry_after }
     }
 
     async fn body_up_to(&self, response: Response, max: usize) -> Option<Vec<u8>> {
@@ -364,17 +360,4 @@ fn streamed(parts: Vec<Bytes>, counters: Arc<Counters>) -> reqwest::Body {
         counters.sent.fetch_add(part.len() as u64, Ordering::Relaxed);
         Ok::<_, std::convert::Infallible>(part)
     })))
-}
-
-/// Reads an error whose code is not an [`ErrorCode`], with the code that it has in a batch.
-fn extended_body(bytes: &[u8]) -> Option<WithReason<ErrorBody>> {
-    let mut body: serde_json::Value = serde_json::from_slice(bytes).ok()?;
-    let code = body.pointer_mut("/error/code")?;
-    let known = match code.as_str()? {
-        LOCKED => ErrorCode::AlreadyRunning,
-        KEY_UNAVAILABLE | INDEX_BEHIND => ErrorCode::Unavailable,
-        _ => return None,
-    };
-    *code = serde_json::to_value(known).ok()?;
-    serde_json::from_value(body).ok()
 }

@@ -5,7 +5,7 @@ use api_types::v1::shares::{
     AddMember, CreateShare, Member, MemberList, PatchMember, Principals, PrincipalsQuery, Share,
     ShareList,
 };
-use api_types::v1::users::{MyShareList, MyShares};
+use api_types::v1::users::MyShares;
 
 use crate::Client;
 use crate::call::Call;
@@ -20,18 +20,6 @@ impl Client {
         let call = |page| Call::get(&["users", "me", "shares"]).query(&page);
         let shares = self.all_pages(call, |page: MyShares| (page.shares, page.total)).await?;
         Ok(MyShares { total: shares.len() as u64, shares })
-    }
-
-    /// Like [`Client::my_shares`], with limited roles.
-    ///
-    /// # Errors
-    /// As [`Client::ask`].
-    pub async fn my_share_details(&self) -> Result<MyShareList, CallError> {
-        let call = |page| Call::get(&["users", "me", "shares"]).query(&page);
-        let mut list = MyShareList::default();
-        list.shares = self.all_pages(call, |page: MyShareList| (page.shares, page.total)).await?;
-        list.total = list.shares.len() as u64;
-        Ok(list)
     }
 
     /// Lists all shares that the caller can see.

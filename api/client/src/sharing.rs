@@ -2,8 +2,7 @@
 
 use api_types::v1::sharing::{
     AccessRequest, AccessRequestList, ApproveAccessRequest, CreateAccessRequest, CreateGrants,
-    CreatedGrants, GrantUpdate, GrantsRequest, InnerGrantList, InnerGrantsQuery, PatchGrant,
-    Sharing, SharingDetails, SharingSettings,
+    CreatedGrants, InnerGrantList, InnerGrantsQuery, PatchGrant, Sharing, SharingSettings,
 };
 use api_types::v1::{PageQuery, ResourceType};
 
@@ -18,18 +17,6 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`].
     pub async fn sharing(&self, kind: ResourceType, id: &str) -> Result<Sharing, CallError> {
-        self.ask(Call::get(&["sharing", segment(kind), id])).await
-    }
-
-    /// Like [`Client::sharing`], with effective roles and the access of outsiders.
-    ///
-    /// # Errors
-    /// As [`Client::ask`].
-    pub async fn sharing_details(
-        &self,
-        kind: ResourceType,
-        id: &str,
-    ) -> Result<SharingDetails, CallError> {
         self.ask(Call::get(&["sharing", segment(kind), id])).await
     }
 
@@ -73,19 +60,6 @@ impl Client {
         self.ask(Call::post(&["sharing", segment(kind), id, "grants"]).json(new)?).await
     }
 
-    /// Like [`Client::create_grants`], with the choice to include the history.
-    ///
-    /// # Errors
-    /// As [`Client::ask`].
-    pub async fn create_grants_with(
-        &self,
-        kind: ResourceType,
-        id: &str,
-        new: &GrantsRequest,
-    ) -> Result<CreatedGrants, CallError> {
-        self.ask(Call::post(&["sharing", segment(kind), id, "grants"]).json(new)?).await
-    }
-
     /// Changes the role or the end date of a user's or group's grant.
     ///
     /// # Errors
@@ -99,21 +73,6 @@ impl Client {
     ) -> Result<(), CallError> {
         let call = Call::patch(&["sharing", segment(kind), id, "grants", principal_id]);
         self.tell(call.json(patch)?).await
-    }
-
-    /// Like [`Client::update_grant`], with the choice to include the history.
-    ///
-    /// # Errors
-    /// As [`Client::ask`].
-    pub async fn update_grant_with(
-        &self,
-        kind: ResourceType,
-        id: &str,
-        principal_id: &str,
-        update: &GrantUpdate,
-    ) -> Result<(), CallError> {
-        let call = Call::patch(&["sharing", segment(kind), id, "grants", principal_id]);
-        self.tell(call.json(update)?).await
     }
 
     /// Stops sharing a resource with a user or group.

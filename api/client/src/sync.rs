@@ -3,11 +3,10 @@
 use api_types::v1::antivirus::{ChangesWithScans, FeedScans};
 use api_types::v1::conflicts::{Conflict, ConflictList, ResolveQuery, Strategy};
 use api_types::v1::predecessors::{DeclarePredecessors, DeclaredPredecessors};
-use api_types::v1::reason::ItemResults;
 use api_types::v1::restrictions::{RestrictedItemList, RestrictionsQuery};
 use api_types::v1::share_history::{ShareHistoryLine, ShareHistoryQuery};
 use api_types::v1::sync::{
-    AcknowledgeCursor, Applied, Apply, ApplyResult, ChangeType, Changes, ChangesQuery, Device,
+    AcknowledgeCursor, Applied, Apply, ChangeType, Changes, ChangesQuery, Device,
     MinimalSnapshotLine, RegisterDevice, SnapshotEnd, SnapshotItem, SnapshotLine, SnapshotQuery,
 };
 use api_types::v1::{Item, ResourceType};
@@ -128,17 +127,6 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`]; each change has its own result.
     pub async fn apply(&self, changes: &Apply) -> Result<Applied, CallError> {
-        self.ask(Call::post(&["sync", "apply"]).json(changes)?).await
-    }
-
-    /// Like [`Client::apply`], with the reason of each rejected change.
-    ///
-    /// # Errors
-    /// As [`Client::apply`].
-    pub async fn apply_with_reasons(
-        &self,
-        changes: &Apply,
-    ) -> Result<ItemResults<ApplyResult>, CallError> {
         self.ask(Call::post(&["sync", "apply"]).json(changes)?).await
     }
 

@@ -5,11 +5,10 @@ use std::ops::Range;
 use api_types::Hash;
 use api_types::v1::PageQuery;
 use api_types::v1::delta::{DeclareDelta, SignaturesQuery};
-use api_types::v1::reason::ItemResults;
 use api_types::v1::uploads::{
     BatchFrame, BatchItem, BatchResults, ChunkResults, CompleteUpload, CompletedUpload,
-    CreateUpload, DeclareChunks, DeclaredChunks, FileBatchQuery, MinimalBatchResult,
-    MinimalBatchResults, OpenUpload, OpenUploadList, ReceivedChunk, Upload, UploadState,
+    CreateUpload, DeclareChunks, DeclaredChunks, FileBatchQuery, MinimalBatchResults, OpenUpload,
+    OpenUploadList, ReceivedChunk, Upload, UploadState,
 };
 use bytes::Bytes;
 
@@ -148,21 +147,6 @@ impl Client {
         items: &[BatchItem],
         contents: Vec<Bytes>,
     ) -> Result<MinimalBatchResults, CallError> {
-        let call = self.file_batch(share_id, items, &contents)?;
-        drop(contents);
-        self.ask(call.minimal()).await
-    }
-
-    /// Like [`Client::put_files_minimal`], with the reason of each rejected file.
-    ///
-    /// # Errors
-    /// As [`Client::put_files`].
-    pub async fn put_files_with_reasons(
-        &self,
-        share_id: &str,
-        items: &[BatchItem],
-        contents: Vec<Bytes>,
-    ) -> Result<ItemResults<MinimalBatchResult>, CallError> {
         let call = self.file_batch(share_id, items, &contents)?;
         drop(contents);
         self.ask(call.minimal()).await

@@ -18,7 +18,7 @@ mod tests;
 
 /// An enum with a variant that stands for unknown values.
 pub(crate) trait Fallback: DeserializeOwned {
-    /// `Unknown`, or in an exhaustive enum the variant that promises the least.
+    /// `Unknown`, or else the variant that promises the least.
     const FALLBACK: Self;
 }
 

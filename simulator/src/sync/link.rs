@@ -46,9 +46,7 @@ pub(super) fn connect(device: &Arc<Device>, world: &World, host: &Host) -> Clien
         user_agent: "simulator".to_owned(),
     };
     let (machine, link) = (WorldMachine::new(world.clone(), host), Link(Arc::clone(device)));
-    Client::with_transport(settings, machine, None, Arc::new(link))
-        .expect("the addresses are URLs")
-        .with_error_reasons()
+    Client::with_transport(settings, machine, None, Arc::new(link)).expect("the addresses are URLs")
 }
 
 struct Link(Arc<Device>);

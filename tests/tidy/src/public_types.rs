@@ -1,4 +1,4 @@
-//! New public types of the API can grow, and requests accept no unknown enum value.
+//! The API's requests accept no unknown enum value.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,6 @@ use crate::finding::{Finding, assert_none, assert_places};
 use crate::tree::{self, TextFile};
 
 const SOURCES: [&str; 2] = ["api/types/src/", "api/client/src/"];
-const RELEASED_PROGRAM: &str = "api/client/tests/released/items.in";
 
 /// A `pub struct` or `pub enum`.
 struct Definition<'a> {
@@ -17,7 +16,6 @@ struct Definition<'a> {
     attributes: String,
     /// From the name to the end.
     body: String,
-    is_enum: bool,
 }
 
 fn first_word(text: &str) -> &str {
@@ -42,37 +40,9 @@ fn definitions(file: &TextFile) -> Vec<Definition<'_>> {
             name: first_word(rest),
             attributes: above.copied().filter(|it| !it.trim().starts_with("//")).collect(),
             body: Vec::from_iter(std::iter::once(rest).chain(below.copied())).join("\n"),
-            is_enum: kind == "enum",
         })
     };
     (0..lines.len()).filter_map(definition).collect()
-}
-
-/// Other packages can neither build nor fully destructure such a struct.
-fn has_private_field(body: &str) -> bool {
-    let is_private =
-        |line: &str| line.starts_with("pub(") || line[first_word(line).len()..].starts_with(": ");
-    (body.ends_with(");") && !body.contains("pub ")) || body.lines().map(str::trim).any(is_private)
-}
-
-fn check_new_types(types: &[Definition<'_>], program: &str) -> Vec<Finding> {
-    let uses = program.split("exhaustive!(").skip(1);
-    let mut released: Vec<&str> =
-        uses.filter_map(|it| it.split(' ').nth(1).map(first_word)).collect();
-    let mut findings = Vec::new();
-    for found in types.iter().filter(|it| !it.attributes.contains("#[non_exhaustive]")) {
-        if let Some(at) = released.iter().position(|name| *name == found.name) {
-            // A second type of the same name is new.
-            released.swap_remove(at);
-        } else if found.is_enum || !has_private_field(&found.body) {
-            findings.push(Finding::new(
-                &found.place,
-                format!("the new type `{}` could not grow after its release", found.name),
-                "mark it #[non_exhaustive], and give a struct `Default` or a constructor",
-            ));
-        }
-    }
-    findings
 }
 
 /// Adds the names of the schemas that `part` of an OpenAPI document refers to, at any depth.
@@ -106,23 +76,9 @@ fn public_types() -> Vec<Definition<'static>> {
 }
 
 #[test]
-fn new_public_types_are_non_exhaustive() {
-    assert_none(check_new_types(&public_types(), &tree::file(RELEASED_PROGRAM).text));
-}
-
-#[test]
 fn requests_are_strict() {
     let document = serde_json::from_str(&tree::file("deploy/openapi.json").text).expect("JSON");
     assert_none(check_requests(&public_types(), &document));
-}
-
-#[test]
-fn a_new_exhaustive_type_is_found() {
-    let text = "pub struct Old(pub u8);\n\n#[non_exhaustive]\npub enum Open {}\n\n\
-                pub struct Opaque(u8);\n\npub enum New {}\n\npub struct Old {\n    pub a: u8,\n}\n";
-    let file = TextFile::planted("a.rs", text);
-    let findings = check_new_types(&definitions(&file), "exhaustive!(struct Old { 0: u8 });");
-    assert_places(&findings, &["a.rs:8", "a.rs:10"]);
 }
 
 #[test]

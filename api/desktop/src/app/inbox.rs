@@ -23,16 +23,12 @@ impl App {
         loop {
             let now = self.world.now();
             recent.retain(|shown| now.since(*shown) < HOUR);
-            let mut pause = POLL_INTERVAL;
             if recent.len() < HOURLY_POPUPS
                 && let Some(news) = Box::pin(self.check_inbox()).await
             {
                 recent.extend(news.popups.iter().map(|_| now));
-                if news.is_unsupported {
-                    pause = HOUR;
-                }
             }
-            let _ = self.world.within(pause, self.inbox_due.notified()).await;
+            let _ = self.world.within(POLL_INTERVAL, self.inbox_due.notified()).await;
         }
     }
 

@@ -207,8 +207,8 @@ impl Home {
                     None => {
                         let new = CreateShare {
                             name,
-                            share_type: ShareType::Project,
-                            owner_id: self.user_id.clone(),
+                            share_type: Some(ShareType::Project),
+                            owner_id: Some(self.user_id.clone()),
                             description,
                             quota_bytes: None,
                             is_public: false,

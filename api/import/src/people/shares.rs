@@ -242,10 +242,12 @@ impl<'a> Shares<'a> {
         }
         pass.journal.put(TABLE, &share.id, &row)?;
         pass.commit().await?;
+        let share_type =
+            if share.owner.is_some() { ShareType::Project } else { ShareType::Central };
         let new = CreateShare {
             name: row.name.clone(),
-            share_type: if share.owner.is_some() { ShareType::Project } else { ShareType::Central },
-            owner_id: owner.to_owned(),
+            share_type: Some(share_type),
+            owner_id: Some(owner.to_owned()),
             description,
             quota_bytes: None,
             is_public: false,

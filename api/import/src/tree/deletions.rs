@@ -184,12 +184,10 @@ impl Tree<'_> {
         };
         let applied = apply(self.client, share_id, Strategy::ServerWins, vec![deletion]).await?;
         let result = applied.results.into_iter().next();
-        match result.map(|it| (it.value.status, it.value.error, it.reason)) {
+        match result.map(|it| (it.status, it.error)) {
             Some((ApplyStatus::Applied, ..)) => Ok(true),
             Some((ApplyStatus::Conflict, ..)) => Ok(false),
-            Some((_, Some(error), reason)) => {
-                Err(Failure::refused(error.code, error.detail, reason.as_ref()))
-            }
+            Some((_, Some(error))) => Err(Failure::refused(error)),
             _ => Err(Failure::new(Exit::Failed, "the server gave no result")),
         }
     }

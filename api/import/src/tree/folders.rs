@@ -105,7 +105,7 @@ impl Tree<'_> {
                 failed.insert(id);
                 continue;
             }
-            match created_item(&spot.name, result.value, result.reason.as_ref()) {
+            match created_item(&spot.name, result) {
                 Ok(item) if self.is_own_folder(&item) => {
                     self.land_folder(&id, spot, &item)?;
                     self.add_site(&id, &share_id, item.id())?;

@@ -124,7 +124,7 @@ pub(crate) async fn wait_for<T>(pass: &Pass, started: Started<T>) -> Result<(), 
     }
     match (job.status, job.error) {
         (JobStatus::Succeeded, _) => Ok(()),
-        (_, Some(error)) => Err(Failure::refused(error.code, error.message, None)),
+        (_, Some(error)) => Err(Failure::refused(error.into())),
         (_, None) => Err(Failure::new(Exit::Failed, format!("job {} was cancelled", job.id))),
     }
 }

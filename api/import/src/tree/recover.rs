@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use api_client::Lookup;
 use api_sync_engine::Failure;
 use api_sync_engine::transfer::upload::{self, LARGE_MIN, fits_batch};
 use api_types::v1::Item;
@@ -153,10 +152,7 @@ impl Tree<'_> {
         folder: &str,
         name: &str,
     ) -> Result<Option<Item>, Failure> {
-        match self.client.lookup(share, &format!("{folder}/{name}")).await? {
-            Lookup::Found(item) => Ok(Some(*item)),
-            Lookup::Missing | Lookup::Unsupported => Ok(None),
-        }
+        Ok(self.client.lookup(share, &format!("{folder}/{name}")).await?)
     }
 
     /// Records the steps that have become versions of `file`, and returns how many those are.

@@ -6,10 +6,7 @@ use api_sync_engine::transfer::upload::{self, Destination, Source};
 use api_sync_engine::{Exit, Failure};
 use api_types::v1::conflicts::Strategy;
 use api_types::v1::files::{File, PatchFile};
-use api_types::v1::reason::ItemResults;
-use api_types::v1::sync::{
-    Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType, RegisterDevice,
-};
+use api_types::v1::sync::{Applied, Apply, ApplyChange, ApplyStatus, ApplyType, RegisterDevice};
 use api_types::v1::{Item, ItemType};
 use api_types::{Patch, Time};
 use node_base::Timestamp;
@@ -155,7 +152,7 @@ impl Tree<'_> {
         };
         let applied = self.keep_both(&job.share_id, edit).await?;
         let result = applied.results.into_iter().next();
-        match result.map(|it| (it.value.status, it.value.resource, it.value.error, it.reason)) {
+        match result.map(|it| (it.status, it.resource, it.error)) {
             Some((ApplyStatus::Conflict, Some(copy), ..)) if copy.id() != entry.id => {
                 self.credit(&job.share_id, copy.id(), Some((1, step)))?;
                 self.report_copy(&job.id, &format!("\"{}\"", copy.name()));
@@ -166,9 +163,7 @@ impl Tree<'_> {
             other => {
                 upload::abandon(engine, &session).await;
                 Err(match other {
-                    Some((_, _, Some(error), reason)) => {
-                        Failure::refused(error.code, error.detail, reason.as_ref())
-                    }
+                    Some((_, _, Some(error))) => Failure::refused(error),
                     _ => Failure::new(Exit::Failed, "the server made no conflict copy"),
                 })
             }
@@ -176,18 +171,14 @@ impl Tree<'_> {
     }
 
     /// Applies an edit, and registers the device if the server does not know it yet.
-    async fn keep_both(
-        &self,
-        share_id: &str,
-        edit: ApplyChange,
-    ) -> Result<ItemResults<ApplyResult>, CallError> {
+    async fn keep_both(&self, share_id: &str, edit: ApplyChange) -> Result<Applied, CallError> {
         let apply = Apply {
             device_id: DEVICE_ID.to_owned(),
             share_id: share_id.to_owned(),
             conflict_resolution: Some(Strategy::KeepBoth),
             changes: vec![edit],
         };
-        match self.client.apply_with_reasons(&apply).await {
+        match self.client.apply(&apply).await {
             Err(error) if error.status() == Some(404) => {
                 let device = RegisterDevice {
                     device_id: DEVICE_ID.to_owned(),
@@ -196,7 +187,7 @@ impl Tree<'_> {
                     client_version: None,
                 };
                 self.client.register_device(&device).await?;
-                self.client.apply_with_reasons(&apply).await
+                self.client.apply(&apply).await
             }
             other => other,
         }

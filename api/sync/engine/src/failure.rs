@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use api_client::{CallError, Refusal, TlsProblem};
 use api_language::{Message, message};
-use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo};
+use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo, ItemError};
 use api_types::v1::reason::Reason;
 pub use node_cli::Exit;
 
@@ -140,11 +140,11 @@ impl Failure {
     }
 
     /// An error that the server reported inside a successful response, such as a batch or a job.
-    pub fn refused(code: ErrorCode, detail: String, reason: Option<&Reason>) -> Self {
-        let (detail, error) = (Detail::Sentence(detail), ErrorInfo::new(code, String::new()));
-        let body = Some(ErrorBody { detail, error });
+    pub fn refused(ItemError { code, detail, reason, params }: ItemError) -> Self {
+        let error = ErrorInfo { reason, params, ..ErrorInfo::new(code, String::new()) };
+        let body = Some(ErrorBody { detail: Detail::Sentence(detail), error });
         let refusal = Refusal { status: code.status(), body, oauth: None, retry_after: None };
-        CallError::Refused(Box::new(refusal.with_reason(reason))).into()
+        CallError::Refused(Box::new(refusal)).into()
     }
 
     #[must_use]

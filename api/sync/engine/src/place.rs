@@ -6,7 +6,7 @@ mod ahead;
 mod anchor;
 mod create;
 
-use api_client::{Client, Lookup};
+use api_client::Client;
 use api_types::v1::Item;
 use api_types::v1::folders::ROOT;
 use api_types::v1::shares::Share;
@@ -209,11 +209,8 @@ impl Place {
         if names.is_empty() || items::has_hidden_folder(start) {
             return self.walk(client).await;
         }
-        match client.lookup(&self.share.id, &format!("{start}/{}", names.join("/"))).await? {
-            Lookup::Found(item) => Ok(Some(Found::Item(*item))),
-            Lookup::Missing => Ok(None),
-            Lookup::Unsupported => self.walk(client).await,
-        }
+        let path = format!("{start}/{}", names.join("/"));
+        Ok(client.lookup(&self.share.id, &path).await?.map(Found::Item))
     }
 
     /// Finds the path by listing each folder along it.

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 
 use api_client::Call;
-use api_client::Lookup;
 use api_language::message;
 use api_types::v1::Item;
 use api_types::v1::folders::{ChildrenQuery, ROOT};
@@ -17,7 +16,7 @@ use node_base::limits::CHILDREN_PAGE_MAX;
 use serde::Serialize;
 
 use crate::account::session::Session;
-use crate::failure::{Exit, Failure};
+use crate::failure::Failure;
 use crate::remote::items;
 
 /// The most children that are listed or have their sizes counted.
@@ -144,14 +143,8 @@ impl Session {
         let (share_id, start) =
             root.as_ref().map_or((root_id, ""), |it| (items::share_id(it), items::path(it)));
         let below: String = names(path).flat_map(|name| ["/", name]).collect();
-        match self.client.lookup(share_id, &format!("{start}{below}")).await? {
-            Lookup::Found(item) => Ok(Some(*item)),
-            Lookup::Missing => Err(missing()),
-            Lookup::Unsupported => {
-                Err(Failure::new(Exit::Failed, "the server is too old for this")
-                    .hint("ask its administrator to upgrade it"))
-            }
-        }
+        let found = self.client.lookup(share_id, &format!("{start}{below}")).await?;
+        Ok(Some(found.ok_or_else(missing)?))
     }
 
     /// Returns the id of what can be synced at a path: a folder, or a root that is a file. `None`
@@ -172,10 +165,8 @@ impl Session {
         for ids in ids.chunks(IDS_MAX) {
             let call = Call::post(&["sharing-marks"]).unkeyed();
             let call = call.json(&SharingMarksRequest { ids: ids.to_vec() })?;
-            match self.client.ask::<SharingMarks>(call).await {
-                Ok(found) if found.marks.is_empty() => {}
-                Err(error) if !error.is_unknown_route() => return Err(error.into()),
-                _ => return Ok(true),
+            if !self.client.ask::<SharingMarks>(call).await?.marks.is_empty() {
+                return Ok(true);
             }
         }
         Ok(false)

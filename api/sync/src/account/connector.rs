@@ -105,7 +105,7 @@ impl Connector {
             Some(network) => Client::with_network(settings, machine, network.clone()),
             None => Client::new(settings, machine),
         };
-        client.map(Client::with_error_reasons).map_err(|error| {
+        client.map_err(|error| {
             let exit = match error {
                 BuildError::NoAddress | BuildError::Address { .. } => Exit::Usage,
                 BuildError::Certificate(_) | BuildError::Protocol(_) | BuildError::Tls(_) => {

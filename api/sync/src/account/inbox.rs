@@ -48,8 +48,6 @@ pub struct InboxNews {
     pub popups: Vec<Popup>,
     /// That of the newest entry, if there is a new one.
     pub position: Option<InboxPosition>,
-    /// The server has no inbox.
-    pub is_unsupported: bool,
 }
 
 impl Session {
@@ -64,21 +62,16 @@ impl Session {
     ) -> Result<InboxNews, Failure> {
         let unread =
             |limit| NoticesQuery { unread: true, limit: Some(limit), ..Default::default() };
-        let newest = match self.client.notices(&unread(1)).await {
-            Err(error) if error.is_unknown_route() => {
-                return Ok(InboxNews { is_unsupported: true, ..InboxNews::default() });
-            }
-            list => list?.notices.first().map(InboxPosition::of),
-        };
+        let notices = self.client.notices(&unread(1)).await?.notices;
+        let newest = notices.first().map(|entry| InboxPosition::of(&entry.notice));
         if newest <= after {
             return Ok(InboxNews::default());
         }
-        let mut notices = self.client.detailed_notices(&unread(COUNTED_MAX)).await?.notices;
+        let mut notices = self.client.notices(&unread(COUNTED_MAX)).await?.notices;
         notices.retain(|entry| Some(InboxPosition::of(&entry.notice)) > after);
         Ok(InboxNews {
             popups: popups(&notices, language, &self.server),
             position: notices.iter().map(|entry| InboxPosition::of(&entry.notice)).max(),
-            is_unsupported: false,
         })
     }
 

@@ -1,7 +1,6 @@
 //! The addresses that users copy for an item.
 
 use api_types::v1::links::{CreateLink, Link, LinkStatus, LinkType, LinksQuery, PatchLink};
-use api_types::v1::sharing::OutsideAccess;
 use api_types::v1::{Item, ResourceType};
 use serde::Serialize;
 
@@ -69,10 +68,7 @@ impl Session {
         let link = match existing {
             Some(link) => link,
             None => {
-                let outside = match self.client.sharing_details(kind, &id).await {
-                    Err(error) if error.is_unknown_route() => OutsideAccess::default(),
-                    result => result?.outside_access,
-                };
+                let outside = self.client.sharing(kind, &id).await?.outside_access;
                 if outside.has_restricted_link && !outside.has_open_link {
                     let (url, warnings) = (self.web_url(root_id, path).await?, Vec::new());
                     return Ok(PublicLink { url, expires_ms: None, warnings, is_restricted: true });

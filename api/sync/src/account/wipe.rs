@@ -182,7 +182,7 @@ impl Wiper {
         .await
     }
 
-    /// An older server, or one that does not respond, orders nothing.
+    /// A server that does not respond orders nothing.
     pub(crate) async fn is_ordered(&self, credential: &Credential) -> bool {
         let token = &credential.saved.access_token;
         let Some(client) = self.client(credential, Credentials::default()) else { return false };

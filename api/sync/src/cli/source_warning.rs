@@ -11,10 +11,7 @@ async fn find_sources(
     client: &Client,
     query: &AffectedSourceQuery,
 ) -> Result<Option<String>, Failure> {
-    let sources = match Box::pin(client.affected_sources(query)).await {
-        Err(error) if error.is_unknown_route() => Vec::new(),
-        result => result?,
-    };
+    let sources = Box::pin(client.affected_sources(query)).await?;
     let describe = |AffectedSource { name, kind, .. }| match kind {
         ConnectorType::Sharepoint => format!("in SharePoint (connector '{name}')"),
         _ => format!("on the file server (connector '{name}'), which may have no trash"),

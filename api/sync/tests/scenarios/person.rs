@@ -96,7 +96,7 @@ impl Person {
         };
         let client = Client::new(settings, WorldMachine::new(world.clone(), &self.host))
             .expect("well-formed");
-        Engine::new(client.with_error_reasons(), world, self.host.clone())
+        Engine::new(client, world, self.host.clone())
     }
 
     /// Overrides the file system's capabilities, and returns the probed ones.

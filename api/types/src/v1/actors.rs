@@ -33,9 +33,7 @@ pub struct AttributedEvent {
 
 /// A page of audit events, newest first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-// Generated clients know the schema by its released name.
-#[schema(as = EventList)]
-pub struct AttributedEventList {
+pub struct EventList {
     pub events: Vec<AttributedEvent>,
     pub total: u64,
 }

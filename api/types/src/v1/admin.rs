@@ -56,49 +56,6 @@ pub struct Tenant {
     pub settings: TenantSettings,
 }
 
-/// Changes to the settings of a tenant. Omitted fields are unchanged.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-pub struct PatchTenantSettings {
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = u64, required = false)]
-    pub max_file_size_bytes: Patch<u64>,
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = Option<u64>)]
-    pub default_share_quota_bytes: Patch<u64>,
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = u32, required = false)]
-    pub trash_retention_days: Patch<u32>,
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = u32, required = false)]
-    pub version_retention_days: Patch<u32>,
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = Option<u32>)]
-    pub max_versions: Patch<u32>,
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = bool, required = false)]
-    pub vectorization_enabled: Patch<bool>,
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = DedupScope, required = false)]
-    pub dedup_scope: Patch<DedupScope>,
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = bool, required = false)]
-    pub external_sharing: Patch<bool>,
-}
-
-/// Changes to a tenant. Omitted fields are unchanged.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-pub struct PatchTenant {
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = String, required = false)]
-    pub name: Patch<String>,
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = Option<String>)]
-    pub display_name: Patch<String>,
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = PatchTenantSettings, required = false)]
-    pub settings: Patch<PatchTenantSettings>,
-}
-
 /// The status of a user account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]

@@ -86,10 +86,3 @@ pub struct EventsQuery {
     #[param(minimum = 0, default = 0)]
     pub offset: Option<u32>,
 }
-
-/// One page of audit events, newest first.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct EventList {
-    pub events: Vec<Event>,
-    pub total: u64,
-}

@@ -1,12 +1,9 @@
 //! Bulk operations: one action on a selection of files and folders.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
 
-use super::error::ErrorCode;
+use super::error::ItemError;
 use super::jobs::Job;
 
 /// What to do with the items. `delete` moves them to the trash, and `purge` deletes items in the
@@ -97,26 +94,6 @@ pub enum BulkStatus {
     Failed,
 }
 
-/// Why an item failed, as the request for that one item would report it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-pub struct BulkError {
-    #[serde(deserialize_with = "crate::unknown::fallback")]
-    pub code: ErrorCode,
-    pub detail: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub params: BTreeMap<String, Value>,
-}
-
-impl BulkError {
-    pub fn new(code: ErrorCode, detail: String, reason: super::reason::Reason) -> Self {
-        let name = (!reason.name.is_empty()).then_some(reason.name);
-        Self { code, detail, reason: name, params: reason.params.into_iter().collect() }
-    }
-}
-
 /// What happened to one item. A failed item has not changed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
@@ -133,7 +110,7 @@ pub struct BulkResult {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo: Option<BulkItem>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub error: Option<BulkError>,
+    pub error: Option<ItemError>,
 }
 
 impl BulkResult {

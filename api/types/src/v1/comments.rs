@@ -39,21 +39,9 @@ pub struct Comment {
 }
 
 /// One page of comments: the oldest thread first, each with its replies in order.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct CommentList {
-    pub comments: Vec<Comment>,
-    pub total: u64,
-    /// Changes whenever the file's comments do.
-    pub revision: u64,
-    /// Whether the caller may add, resolve and reopen comments.
-    pub can_comment: bool,
-}
-
-/// One page of comments: the oldest thread first, each with its replies in order.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-#[schema(as = CommentList)]
-pub struct DiscussionPage {
+pub struct CommentList {
     pub comments: Vec<Comment>,
     pub total: u64,
     /// Changes whenever the file's comments do.

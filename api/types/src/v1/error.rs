@@ -1,10 +1,13 @@
-//! Error responses. The list of codes is closed. Each code determines the HTTP status, whether the
-//! client may retry, and whether the request may have taken effect.
+//! Error responses. Each code determines the HTTP status, and whether the client may retry.
+
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use utoipa::ToSchema;
 
 use super::conflicts::Conflict;
+use super::reason::Reason;
 
 /// Whether the same request may be retried.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,35 +19,6 @@ pub enum Retry {
     /// Retry only with an idempotency key, or if repeating the request is harmless.
     IfIdempotent,
 }
-
-/// Whether a failed request took effect.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Happened {
-    /// It had no effect.
-    No,
-    /// It took effect completely or not at all. Retry with the same idempotency key to find out.
-    Perhaps,
-}
-
-/// The code of a 423 response: another user has locked the item. It is not an [`ErrorCode`],
-/// because programs match on that enum exhaustively.
-pub const LOCKED: &str = "LOCKED";
-
-/// The code of a 503 response: the node cannot get its encryption key. Like [`LOCKED`], it is not
-/// an [`ErrorCode`]; handle it as [`ErrorCode::Unavailable`].
-pub const KEY_UNAVAILABLE: &str = "KEY_UNAVAILABLE";
-
-/// The code of a 503 response: a search has waited as long as it may for the index. `dimension` is
-/// [`WAIT_DIMENSION`], and `limit` is that time. Like [`LOCKED`], it is not an [`ErrorCode`];
-/// handle it as [`ErrorCode::Unavailable`].
-pub const INDEX_BEHIND: &str = "INDEX_BEHIND";
-
-/// The `dimension` of an [`INDEX_BEHIND`] error.
-pub const WAIT_DIMENSION: &str = "wait_ms";
-
-/// Ends the message of a `QUOTA_EXCEEDED` error if another user has to make room. Prefer the
-/// parameter `owner` of the error's [reason](super::reason).
-pub const ASK_QUOTA_OWNER: &str = "Ask them to free space, or an administrator to raise the quota.";
 
 /// A machine-readable error code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
@@ -87,11 +61,17 @@ pub enum ErrorCode {
     UpstreamTimeout,
     QuotaExceeded,
     BudgetExceeded,
+    /// Another user has locked the item.
+    Locked,
+    /// The node cannot get its encryption key.
+    KeyUnavailable,
+    /// A search has waited for the index as long as its `wait_ms` allows.
+    IndexBehind,
 }
 
 impl ErrorCode {
-    /// All codes, ordered by HTTP status.
-    pub const ALL: [Self; 36] = [
+    /// All codes.
+    pub const ALL: [Self; 39] = [
         Self::BadRequest,
         Self::AuthTokenInvalid,
         Self::LinkPasswordRequired,
@@ -128,6 +108,9 @@ impl ErrorCode {
         Self::UpstreamTimeout,
         Self::QuotaExceeded,
         Self::BudgetExceeded,
+        Self::Locked,
+        Self::KeyUnavailable,
+        Self::IndexBehind,
     ];
 
     /// The HTTP status.
@@ -157,11 +140,12 @@ impl ErrorCode {
             Self::UnsupportedMediaType => 415,
             Self::RangeNotSatisfiable => 416,
             Self::Validation | Self::ChecksumMismatch => 422,
+            Self::Locked => 423,
             Self::RateLimited => 429,
             Self::HeadersTooLarge => 431,
             Self::Internal => 500,
             Self::UpstreamFailed => 502,
-            Self::Unavailable => 503,
+            Self::Unavailable | Self::KeyUnavailable | Self::IndexBehind => 503,
             Self::UpstreamTimeout => 504,
             Self::QuotaExceeded | Self::BudgetExceeded => 507,
         }
@@ -171,9 +155,11 @@ impl ErrorCode {
     pub const fn retry(self) -> Retry {
         match self {
             Self::RateLimited => Retry::Later,
-            Self::Internal | Self::UpstreamFailed | Self::Unavailable | Self::UpstreamTimeout => {
-                Retry::IfIdempotent
-            }
+            Self::Internal
+            | Self::UpstreamFailed
+            | Self::Unavailable
+            | Self::KeyUnavailable
+            | Self::UpstreamTimeout => Retry::IfIdempotent,
             Self::BadRequest
             | Self::AuthTokenInvalid
             | Self::LinkPasswordRequired
@@ -204,15 +190,9 @@ impl ErrorCode {
             | Self::ChecksumMismatch
             | Self::HeadersTooLarge
             | Self::QuotaExceeded
-            | Self::BudgetExceeded => Retry::No,
-        }
-    }
-
-    /// Whether the request may have taken effect despite the error.
-    pub const fn happened(self) -> Happened {
-        match self.retry() {
-            Retry::No | Retry::Later => Happened::No,
-            Retry::IfIdempotent => Happened::Perhaps,
+            | Self::BudgetExceeded
+            | Self::Locked
+            | Self::IndexBehind => Retry::No,
         }
     }
 }
@@ -260,6 +240,12 @@ pub enum Level {
 pub struct ErrorInfo {
     pub code: ErrorCode,
     pub request_id: String,
+    /// The cause, such as `file_locked`. For an unknown one, use `code`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub reason: String,
+    /// The values that belong to `reason`. Any of them may be absent.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub params: BTreeMap<String, Value>,
     /// For `VERSION_CONFLICT`: the conflict that was recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conflict: Option<Box<Conflict>>,
@@ -297,6 +283,8 @@ impl ErrorInfo {
         Self {
             code,
             request_id,
+            reason: String::new(),
+            params: BTreeMap::new(),
             conflict: None,
             missing: None,
             history_replaced: None,
@@ -348,13 +336,26 @@ impl FieldError {
 /// The error of one entry in a batch. Other entries may have succeeded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ItemError {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub code: ErrorCode,
     pub detail: String,
+    /// The cause, such as `file_locked`. For an unknown one, use `code`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub reason: String,
+    /// The values that belong to `reason`. Any of them may be absent.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub params: BTreeMap<String, Value>,
+}
+
+impl ItemError {
+    pub fn new(code: ErrorCode, detail: String, reason: Reason) -> Self {
+        Self { code, detail, reason: reason.name, params: reason.params }
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, Happened, Loc, Retry};
+    use super::{Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, Loc, Retry};
 
     #[test]
     fn the_list_is_complete_and_each_is_written_as_the_contract_says() {
@@ -372,6 +373,7 @@ mod tests {
             PRECONDITION_FAILED PAYLOAD_TOO_LARGE URI_TOO_LONG UNSUPPORTED_MEDIA_TYPE
             RANGE_NOT_SATISFIABLE VALIDATION CHECKSUM_MISMATCH RATE_LIMITED HEADERS_TOO_LARGE
             INTERNAL UPSTREAM_FAILED UNAVAILABLE UPSTREAM_TIMEOUT QUOTA_EXCEEDED BUDGET_EXCEEDED
+            LOCKED KEY_UNAVAILABLE INDEX_BEHIND
         "#]]
         .assert_eq(&wrapped(&written));
         names.sort();
@@ -399,8 +401,8 @@ mod tests {
     #[test]
     fn what_may_have_happened_is_retried_only_when_that_is_harmless() {
         for code in ErrorCode::ALL {
-            let refused = code.status() < 500 || code.status() == 507;
-            assert_eq!(code.happened() == Happened::No, refused, "{code:?}");
+            let refused =
+                code.status() < 500 || code.status() == 507 || code == ErrorCode::IndexBehind;
             assert_eq!(code.retry() == Retry::IfIdempotent, !refused, "{code:?}");
         }
         assert_eq!(ErrorCode::RateLimited.retry(), Retry::Later);

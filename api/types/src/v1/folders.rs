@@ -99,7 +99,11 @@ pub struct Children {
     pub items: Vec<Item>,
     /// The path of the listed folder.
     pub path: String,
+    /// The number of children that the caller may read, on all pages.
     pub total: u64,
+    /// Send it as `cursor` to get the next page. Null on the last page.
+    #[serde(default)]
+    pub next_cursor: Option<String>,
 }
 
 /// Identifies the share. `share_id` is required when the folder id is `root`.

@@ -1,4 +1,4 @@
-//! Round trips of the JSON that released clients read.
+//! Round trips of the JSON that clients read.
 
 use std::fmt::Debug;
 
@@ -314,6 +314,8 @@ fn a_batch_tells_each_file_s_fate() {
         error: Some(ItemError {
             code: ErrorCode::Validation,
             detail: "a name cannot contain ':'".to_owned(),
+            reason: String::new(),
+            params: std::collections::BTreeMap::new(),
         }),
     };
     check(
@@ -445,7 +447,7 @@ fn values_outside_a_closed_list_are_refused_and_unknown_fields_passed_over() {
             r#"{{"name":"x","share_type":"{kind}","owner_id":"usr_1","colour":"red"}}"#
         ))
     };
-    assert_eq!(share("project").expect("known").share_type, ShareType::Project);
+    assert_eq!(share("project").expect("known").share_type, Some(ShareType::Project));
     let refused = share("Project").expect_err("case matters").to_string();
     assert!(refused.contains("expected one of `central`, `personal`, `project`"), "{refused}");
 }

@@ -1,10 +1,13 @@
 //! Jobs: operations that run in the background, in bounded steps.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
 
 use super::ItemType;
-use super::error::ErrorCode;
+use super::error::{ErrorCode, ItemError};
 use crate::Time;
 
 /// The state of a job. `succeeded`, `failed` and `cancelled` are final.
@@ -48,6 +51,18 @@ pub struct JobError {
     #[serde(deserialize_with = "crate::unknown::fallback")]
     pub code: ErrorCode,
     pub message: String,
+    /// The cause, such as `file_locked`. For an unknown one, use `code`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub reason: String,
+    /// The values that belong to `reason`. Any of them may be absent.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub params: BTreeMap<String, Value>,
+}
+
+impl From<JobError> for ItemError {
+    fn from(JobError { code, message, reason, params }: JobError) -> Self {
+        Self { code, detail: message, reason, params }
+    }
 }
 
 /// A background job.

@@ -429,7 +429,6 @@ impl LinkBatchItem {
 
 /// What a drop zone did with one file of a batch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct LinkBatchResult {
     /// The path that was sent, even if the file is stored under another.
     pub path: String,
@@ -439,16 +438,8 @@ pub struct LinkBatchResult {
     pub error: Option<ItemError>,
 }
 
-impl LinkBatchResult {
-    /// Creates a result.
-    pub fn new(path: String, received: bool, error: Option<ItemError>) -> Self {
-        Self { path, received, error }
-    }
-}
-
 /// The results of a batch for a drop zone, in request order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct LinkBatchResults {
     pub results: Vec<LinkBatchResult>,
 }

@@ -3,31 +3,6 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::Item;
-use super::folders::Children;
-
-/// One page of a folder's children.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-// Generated clients know the schema by its released name.
-#[schema(as = Children)]
-pub struct ChildrenPage {
-    pub items: Vec<Item>,
-    /// The folder's own path.
-    pub path: String,
-    /// The number of children that the caller may read, on all pages.
-    pub total: u64,
-    /// Send it as `cursor` to get the next page. Null on the last page.
-    #[serde(default)]
-    pub next_cursor: Option<String>,
-}
-
-impl ChildrenPage {
-    pub fn new(Children { items, path, total }: Children, next_cursor: Option<String>) -> Self {
-        Self { items, path, total, next_cursor }
-    }
-}
-
 /// Where a listing continues.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]

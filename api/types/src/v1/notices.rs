@@ -118,17 +118,6 @@ pub struct NoticeChange {
     pub is_available: bool,
 }
 
-/// One page of the inbox.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct NoticeList {
-    /// Newest first.
-    pub notices: Vec<Notice>,
-    /// Send it as `before` to get older notices. Null on the last page.
-    pub next_before: Option<u64>,
-    /// The unread notices in the whole inbox, counted up to 100.
-    pub unread_count: u32,
-}
-
 /// An entry of the inbox, with the details that its type cannot express.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
@@ -213,9 +202,8 @@ impl DetailedNotice {
 
 /// One page of the inbox.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[schema(as = NoticeList)]
 #[non_exhaustive]
-pub struct DetailedNoticeList {
+pub struct NoticeList {
     /// Newest first.
     pub notices: Vec<DetailedNotice>,
     /// Send it as `before` to get older notices. Null on the last page.

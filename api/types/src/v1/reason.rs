@@ -1,11 +1,8 @@
-//! The causes of errors, for programs. Unlike the list of codes, the list of reasons is open.
-//!
-//! In JSON, `reason` and `params` are beside an error's `code`. Programs construct the error
-//! structs field by field, so those cannot grow, and [`WithReason`] adds the two from outside.
+//! The causes of errors, for programs. In JSON, `reason` and `params` are beside an error's `code`.
 
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
-use serde_json::{Map, Value};
+use std::collections::BTreeMap;
+
+use serde_json::Value;
 
 /// The code says all that is known. A later version may give a specific reason.
 pub const UNSPECIFIED: &str = "unspecified";
@@ -96,15 +93,12 @@ pub const CONTENT_LOST: &str = "content_lost";
 pub const KEY_UNAVAILABLE: &str = "key_unavailable";
 
 /// The cause of an error, and the values that its message mentions.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reason {
     /// A constant of this module, or a name that a later server has added.
-    #[serde(rename = "reason")]
     pub name: String,
     /// Any parameter may be absent.
-    #[serde(default, skip_serializing_if = "Map::is_empty")]
-    pub params: Map<String, Value>,
+    pub params: BTreeMap<String, Value>,
 }
 
 impl Default for Reason {
@@ -128,7 +122,7 @@ impl Reason {
 
     /// Creates a reason without parameters.
     pub fn new(name: &str) -> Self {
-        Self { name: name.to_owned(), params: Map::new() }
+        Self { name: name.to_owned(), params: BTreeMap::new() }
     }
 
     /// Adds a parameter, unless its value is `None`.
@@ -154,71 +148,6 @@ impl Reason {
     /// Returns a parameter if it is a boolean.
     pub fn flag(&self, param: &str) -> Option<bool> {
         self.params.get(param)?.as_bool()
-    }
-}
-
-/// An error response, a batch item's result or a job, with the reason of its field `error`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct WithReason<T> {
-    pub value: T,
-    /// `None` without an error, and from servers up to version 0.4.0.
-    pub reason: Option<Reason>,
-}
-
-impl<T> WithReason<T> {
-    /// Pairs a value with the reason of its error.
-    pub fn new(value: T, reason: Option<Reason>) -> Self {
-        Self { value, reason }
-    }
-
-    /// Converts the value and keeps the reason.
-    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> WithReason<U> {
-        WithReason::new(convert(self.value), self.reason)
-    }
-}
-
-impl<T: Serialize> Serialize for WithReason<T> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Some(reason) = &self.reason else { return self.value.serialize(serializer) };
-        let mut json = serde_json::to_value(&self.value).map_err(ser::Error::custom)?;
-        let added = serde_json::to_value(reason).map_err(ser::Error::custom)?;
-        if let (Some(Value::Object(error)), Value::Object(added)) = (json.get_mut("error"), added) {
-            error.extend(added);
-        }
-        json.serialize(serializer)
-    }
-}
-
-impl<'de, T: DeserializeOwned> Deserialize<'de> for WithReason<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let json = Value::deserialize(deserializer)?;
-        let reason = json.get("error").and_then(|error| Reason::deserialize(error).ok());
-        Ok(Self { value: T::deserialize(&json).map_err(de::Error::custom)?, reason })
-    }
-}
-
-/// The response to a batch, with a reason for each rejected item.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(bound(deserialize = "T: DeserializeOwned"))]
-#[non_exhaustive]
-pub struct ItemResults<T> {
-    pub results: Vec<WithReason<T>>,
-    /// Only in the response of `/sync/apply`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cursor: Option<String>,
-}
-
-impl<T> ItemResults<T> {
-    /// Creates a response without a cursor.
-    pub fn new(results: Vec<WithReason<T>>) -> Self {
-        Self { results, cursor: None }
-    }
-
-    /// Adds the cursor.
-    #[must_use]
-    pub fn with_cursor(self, cursor: String) -> Self {
-        Self { cursor: Some(cursor), ..self }
     }
 }
 

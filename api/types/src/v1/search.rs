@@ -51,82 +51,6 @@ pub struct AttributeCondition {
     pub value: Option<ConditionValue>,
 }
 
-/// A keyword search, as a query string or a JSON body.
-#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema, IntoParams)]
-#[into_params(parameter_in = Query)]
-pub struct SearchRequest {
-    /// Words to find; any of them may match. `"a phrase"` and both sides of `AND` must match;
-    /// `-word` and `NOT word` must not. Also accepted as `q`. Without words, `attributes` is
-    /// required, and its matches are listed with the most recently modified first.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub query: Option<String>,
-    /// Short for `query`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub q: Option<String>,
-    /// Search only this share.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub share_id: Option<String>,
-    /// Search only below this folder, which may be `root`. `path_prefix` then starts there.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub folder_id: Option<String>,
-    /// Search only the items that were shared with the caller, and what is in them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub shared_with_me: Option<bool>,
-    /// Only files of these media types, separated by commas: `application/pdf,image/*`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub file_type: Option<String>,
-    /// Only items in the folder with this path from the share's root, such as `/reports/2026`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub path_prefix: Option<String>,
-    /// Set to `false` to leave out the subfolders of `path_prefix`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recursive: Option<bool>,
-    /// Only items modified at or after this time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub modified_after: Option<Time>,
-    /// Only items modified before this time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub modified_before: Option<Time>,
-    /// Only files of at least this many bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub size_min: Option<u64>,
-    /// Only files of at most this many bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub size_max: Option<u64>,
-    /// Maximum number of results.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[param(minimum = 1, maximum = 100, default = 50)]
-    #[schema(minimum = 1, maximum = 100, default = 50)]
-    pub limit: Option<u32>,
-    /// Number of results to skip.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[param(maximum = 10_000, default = 0)]
-    #[schema(maximum = 10_000, default = 0)]
-    pub offset: Option<u32>,
-    /// For hybrid search: the weight of the semantic score, from 0 (keywords only) to 1.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[param(ignore)]
-    #[schema(minimum = 0, maximum = 1, default = 0.5)]
-    pub alpha: Option<f32>,
-    /// Only items whose attributes meet all of these conditions, of which there may be 16. In a
-    /// query string it is JSON: `[{"key":"year","op":"gte","value":2024}]`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[param(value_type = Option<String>)]
-    pub attributes: Vec<AttributeCondition>,
-    /// Wait until the index holds the latest write of the file with this id.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub wait_for_file: Option<String>,
-    /// Wait until the index holds all changes up to this cursor of `/sync/changes` that the search
-    /// could find.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub wait_for_cursor: Option<String>,
-    /// The longest wait in milliseconds. After it, the search fails with `INDEX_BEHIND`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[param(maximum = 60_000, default = 10_000)]
-    #[schema(maximum = 60_000, default = 10_000)]
-    pub wait_ms: Option<u32>,
-}
-
 /// A file or folder that matches a search.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 pub struct SearchResult {
@@ -162,20 +86,6 @@ pub struct SearchResult {
     pub chunk_content: Option<String>,
 }
 
-/// One page of search results, best first.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct SearchResults {
-    pub query: String,
-    pub results: Vec<SearchResult>,
-    /// The number of matches that the caller may read, on all pages.
-    pub total: u64,
-    pub has_more: bool,
-    /// In a hybrid search, whether meaning contributed to the ranking. It is `false` if semantic
-    /// search is off or the provider failed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub semantic: Option<bool>,
-}
-
 /// A search result with the matches in its name.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
@@ -202,9 +112,7 @@ impl HighlightedResult {
 /// One page of search results, best first.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-// Generated clients know the schema by its released name.
-#[schema(as = SearchResults)]
-pub struct SearchPage {
+pub struct SearchResults {
     pub query: String,
     pub results: Vec<HighlightedResult>,
     /// The number of matches that the caller may read, on all pages.
@@ -338,50 +246,6 @@ pub struct SemanticResult {
     pub distance: f32,
 }
 
-/// The passages closest in meaning, best first.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct SemanticResults {
-    pub query: String,
-    pub semantic_results: Vec<SemanticResult>,
-}
-
-/// A request for passages to put into a language model's prompt.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-pub struct ContextRequest {
-    /// A question or description.
-    pub query: String,
-    /// Search only this share.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub share_id: Option<String>,
-    /// Search only below this folder, which may be `root`. `path_prefix` then starts there.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub folder_id: Option<String>,
-    /// Only files of these media types, such as `application/pdf` or `text/*`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub file_types: Vec<String>,
-    /// Only files below the folder with this path from the share's root.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub path_prefix: Option<String>,
-    /// The budget for all passages together, in estimated tokens.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(minimum = 1, maximum = 100_000, default = 4000)]
-    pub max_tokens: Option<u32>,
-    /// Only files whose attributes meet all of these conditions, of which there may be 16.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub attributes: Vec<AttributeCondition>,
-    /// Wait until the index holds the latest write of the file with this id.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub wait_for_file: Option<String>,
-    /// Wait until the index holds all changes up to this cursor of `/sync/changes` that the search
-    /// could find.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub wait_for_cursor: Option<String>,
-    /// The longest wait in milliseconds. After it, the search fails with `INDEX_BEHIND`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(maximum = 60_000, default = 10_000)]
-    pub wait_ms: Option<u32>,
-}
-
 /// A passage with its source.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 pub struct ContextPassage {
@@ -404,18 +268,6 @@ pub struct ContextPassage {
     pub score: f32,
     /// A label to quote, such as `[1] /reports/2026.pdf, page 3`.
     pub citation: String,
-}
-
-/// Passages for a prompt, best first and without duplicates.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct SearchContext {
-    pub context: Vec<ContextPassage>,
-    /// The estimated tokens of all passages. At most `max_tokens`.
-    pub tokens: u32,
-    /// Whether the budget cut or excluded a passage.
-    pub truncated: bool,
-    /// Whether meaning contributed to the ranking.
-    pub semantic: bool,
 }
 
 /// A file whose content is not searchable, or only in part. It is still found by name.
@@ -491,15 +343,10 @@ pub enum QuerySyntax {
     Operators,
 }
 
-// The next four types extend released ones and keep their schema names for generated clients. They
-// repeat the fields, because `serde(flatten)` would lose the path of an invalid one.
-
 /// A keyword search, as a query string or a JSON body.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema, IntoParams)]
-#[non_exhaustive]
-#[schema(as = SearchRequest)]
 #[into_params(parameter_in = Query)]
-pub struct ItemSearch {
+pub struct SearchRequest {
     /// Words to find; any of them may match. `"a phrase"` and both sides of `AND` must match;
     /// `-word` and `NOT word` must not. Also accepted as `q`. Without words, `attributes` is
     /// required, and its matches are listed with the most recently modified first.
@@ -578,8 +425,7 @@ pub struct ItemSearch {
 /// A request for passages to put into a language model's prompt.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-#[schema(as = ContextRequest)]
-pub struct ContextSearch {
+pub struct ContextRequest {
     /// A question or description.
     pub query: String,
     /// Search only this share.
@@ -620,8 +466,7 @@ pub struct ContextSearch {
 /// The passages closest in meaning, best first.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-#[schema(as = SemanticResults)]
-pub struct SemanticPage {
+pub struct SemanticResults {
     pub query: String,
     pub semantic_results: Vec<SemanticResult>,
     /// The number of awaited files that the virus scanner or OCR has yet to read, so that the
@@ -633,8 +478,7 @@ pub struct SemanticPage {
 /// Passages for a prompt, best first and without duplicates.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-#[schema(as = SearchContext)]
-pub struct ContextPage {
+pub struct SearchContext {
     pub context: Vec<ContextPassage>,
     /// The estimated tokens of all passages. At most `max_tokens`.
     pub tokens: u32,

@@ -63,8 +63,7 @@ pub struct SecondFactorPolicy {
 
 /// A change of the caller's own password.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[schema(as = ChangePassword)]
-pub struct ChangePasswordWithCode {
+pub struct ChangePassword {
     pub current_password: String,
     /// 8 to 1,024 bytes.
     pub new_password: String,

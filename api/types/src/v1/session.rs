@@ -36,14 +36,6 @@ pub struct StartSessionQuery {
     pub return_to: Option<String>,
 }
 
-/// A change of the caller's own password.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct ChangePassword {
-    pub current_password: String,
-    /// 8 to 1,024 bytes.
-    pub new_password: String,
-}
-
 /// A password that an administrator sets for a user.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct ResetPassword {

@@ -38,16 +38,8 @@ pub struct SharedItem {
 
 /// One page of shared items.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct SharedItemList {
-    pub items: Vec<SharedItem>,
-    pub total: u64,
-}
-
-/// One page of shared items.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-#[schema(as = SharedItemList)]
-pub struct SharedItemPage {
+pub struct SharedItemList {
     pub items: Vec<SharedItem>,
     /// The total count, over all pages.
     pub total: u64,
@@ -56,7 +48,7 @@ pub struct SharedItemPage {
     pub own_names: Vec<String>,
 }
 
-impl SharedItemPage {
+impl SharedItemList {
     pub fn new(items: Vec<SharedItem>, total: u64, own_names: Vec<String>) -> Self {
         Self { items, total, own_names }
     }

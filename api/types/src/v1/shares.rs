@@ -103,9 +103,7 @@ pub struct ShareList {
 
 /// A request to create a share. Only the name is required.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[schema(as = CreateShare)]
-#[non_exhaustive]
-pub struct NewShare {
+pub struct CreateShare {
     pub name: String,
     /// Default: `project`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -113,23 +111,6 @@ pub struct NewShare {
     /// The id of the owning user or group. Default: the caller.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner_id: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub description: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub quota_bytes: Option<u64>,
-    #[serde(default)]
-    pub is_public: bool,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub settings: Option<PatchShareSettings>,
-}
-
-/// A [`NewShare`] that states its type and owner, as servers of release 0.1.0 require.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct CreateShare {
-    pub name: String,
-    pub share_type: ShareType,
-    /// The id of the owning user or group.
-    pub owner_id: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -20,20 +20,6 @@ pub struct GrantRecipient {
     pub email: Option<String>,
 }
 
-/// A request to share a resource.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct CreateGrants {
-    #[schema(min_items = 1, max_items = 100)]
-    pub recipients: Vec<GrantRecipient>,
-    pub role: RoleName,
-    /// Plain text for the recipients' notices, of at most 4,096 bytes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub message: Option<String>,
-    /// When access ends.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub expires_at: Option<Time>,
-}
-
 /// A user or group that has been given access.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GrantedRecipient {
@@ -60,17 +46,6 @@ pub struct CreatedGrants {
     pub warnings: Vec<String>,
 }
 
-/// Changes to a grant. Omitted fields are unchanged.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-pub struct PatchGrant {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub role: Option<RoleName>,
-    /// Null removes the end date.
-    #[serde(default, skip_serializing_if = "Patch::is_absent")]
-    #[schema(value_type = Option<Time>)]
-    pub expires_at: Patch<Time>,
-}
-
 /// The access of one principal: a membership of the share, or its allow entries in one ACL.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AccessGrant {
@@ -95,33 +70,6 @@ pub struct AccessGrant {
     pub inherited_from: Option<String>,
     /// Whether the caller can change and remove it on this resource.
     pub can_change: bool,
-}
-
-/// Whom a resource is shared with, as far as the caller may know.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Sharing {
-    pub share_id: String,
-    /// Null if the caller can neither read nor share the resource.
-    pub name: Option<String>,
-    /// The roles that the caller can give. Empty if the caller cannot share the resource.
-    #[serde(deserialize_with = "crate::unknown::omit")]
-    pub grantable_roles: Vec<RoleName>,
-    pub contributors_can_share: bool,
-    /// Whether the share's members can create links to their own files.
-    #[serde(default)]
-    pub own_file_links: bool,
-    /// Whether the caller's permissions allow a link to the resource.
-    #[serde(default)]
-    pub can_link: bool,
-    /// Whether deny entries apply as well. Always false without `MANAGE_PERMISSIONS`.
-    pub has_denials: bool,
-    /// The resource's own grants first.
-    pub grants: Vec<AccessGrant>,
-    /// The requests that the caller can answer.
-    pub requests: Vec<AccessRequest>,
-    /// True until every node is upgraded. Meanwhile, only the routes for members and ACL entries
-    /// change access.
-    pub awaits_upgrade: bool,
 }
 
 /// Which of the grants in a share or folder to list.
@@ -232,12 +180,6 @@ pub struct SharingMark {
     pub has_links: bool,
 }
 
-/// The marks of those items that have any.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct SharingMarks {
-    pub marks: Vec<SharingMark>,
-}
-
 /// A role that consists of ACL entries, also on a share. Its grant has no `role`. An `editor` has
 /// `READ`, `WRITE` and `CREATE`. An `uploader` has `CREATE`, and sees the folder as empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -248,14 +190,9 @@ pub enum LimitedRoleName {
     Uploader,
 }
 
-// The next four types extend released ones and keep their schema names for generated clients. They
-// repeat the fields, because `serde(flatten)` would lose the path of an invalid one.
-
 /// A request to share a resource.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-#[schema(as = CreateGrants)]
-pub struct GrantsRequest {
+pub struct CreateGrants {
     #[schema(min_items = 1, max_items = 100)]
     pub recipients: Vec<GrantRecipient>,
     pub role: RoleName,
@@ -269,22 +206,15 @@ pub struct GrantsRequest {
     /// their access began. It applies to guests and groups. Default: false for a new grant.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub include_history: Option<bool>,
-    /// Replaces `role`. Send it only if `grantable_limited_roles` has it: older servers ignore it.
+    /// Replaces `role`. It must be one of `grantable_limited_roles`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limited_role: Option<LimitedRoleName>,
-}
-
-impl From<CreateGrants> for GrantsRequest {
-    fn from(CreateGrants { recipients, role, message, expires_at }: CreateGrants) -> Self {
-        Self { recipients, role, message, expires_at, include_history: None, limited_role: None }
-    }
 }
 
 /// Changes to a grant. Omitted fields are unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-#[schema(as = PatchGrant)]
-pub struct GrantUpdate {
+pub struct PatchGrant {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<RoleName>,
     /// Null removes the end date.
@@ -295,7 +225,7 @@ pub struct GrantUpdate {
     /// their access began. It applies to guests and groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub include_history: Option<bool>,
-    /// Replaces `role`. Send it only if `grantable_limited_roles` has it: older servers ignore it.
+    /// Replaces `role`. It must be one of `grantable_limited_roles`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limited_role: Option<LimitedRoleName>,
 }
@@ -303,9 +233,8 @@ pub struct GrantUpdate {
 /// Whom a resource is shared with, as far as the caller may know.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-#[schema(as = Sharing)]
 #[allow(clippy::struct_excessive_bools, reason = "independent facts of the JSON object")]
-pub struct SharingDetails {
+pub struct Sharing {
     pub share_id: String,
     /// Null if the caller can neither read nor share the resource.
     pub name: Option<String>,
@@ -370,8 +299,7 @@ pub struct SharingManager {
 /// The marks of those items that have any.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
-#[schema(as = SharingMarks)]
-pub struct SharingMarkList {
+pub struct SharingMarks {
     pub marks: Vec<SharingMark>,
     /// The files, folders and shares that outsiders can read, by id. Absent if there are none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -1,4 +1,4 @@
-//! A tenant with the settings that the released [`Tenant`] type has no fields for.
+//! A tenant with all its settings, including the link policy.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

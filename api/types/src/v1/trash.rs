@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::versions::TrashItem;
+use super::versions::TrashEntry;
 
 /// Selects items in the trash. Without parameters, it is what was itself deleted in any share.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
@@ -38,13 +38,13 @@ pub struct TrashItemsQuery {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct TrashItems {
-    pub items: Vec<TrashItem>,
+    pub items: Vec<TrashEntry>,
     /// Null on the last page.
     pub next_cursor: Option<String>,
 }
 
 impl TrashItems {
-    pub const fn new(items: Vec<TrashItem>, next_cursor: Option<String>) -> Self {
+    pub const fn new(items: Vec<TrashEntry>, next_cursor: Option<String>) -> Self {
         Self { items, next_cursor }
     }
 }

@@ -201,18 +201,8 @@ pub struct UploadState {
 }
 
 /// The optional body of POST `/uploads/{id}/complete`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-pub struct CompleteUpload {
-    /// SHA-256 of the entire file, if it was not known when the session started.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub checksum_sha256: Option<Hash>,
-}
-
-/// The optional body of POST `/uploads/{id}/complete`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-// Generated clients know the schema by its released name.
-#[schema(as = CompleteUpload)]
-pub struct CompleteUploadWithAttributes {
+pub struct CompleteUpload {
     /// SHA-256 of the entire file, if it was not known when the session started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checksum_sha256: Option<Hash>,
@@ -327,8 +317,7 @@ impl From<BatchResult> for MinimalBatchResult {
     }
 }
 
-/// The results of a batch of files with `Prefer: return=minimal`. The fields are a subset of those
-/// of [`BatchResults`], so this also reads the response of a server that ignores the header.
+/// The results of a batch of files with `Prefer: return=minimal`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MinimalBatchResults {
     pub results: Vec<MinimalBatchResult>,

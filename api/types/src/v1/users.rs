@@ -64,34 +64,6 @@ pub struct TokenLimit {
     pub permissions: Vec<PermissionName>,
 }
 
-/// A share that the caller is a member of.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct MyShare {
-    pub id: String,
-    pub name: String,
-    #[serde(rename = "type")]
-    #[serde(deserialize_with = "crate::unknown::fallback")]
-    pub share_type: ShareType,
-    /// The highest role that the caller has, directly or through a group.
-    #[serde(deserialize_with = "crate::unknown::fallback")]
-    pub role: RoleName,
-    pub owner_id: String,
-    pub quota_bytes: Option<u64>,
-    pub used_bytes: u64,
-    pub created_at: Time,
-    /// Whether the share's ACL denies the caller access to its root. Items in it may still be
-    /// readable.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub no_access: bool,
-}
-
-/// One page of the caller's shares.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct MyShares {
-    pub shares: Vec<MyShare>,
-    pub total: u64,
-}
-
 /// The caller's storage usage and quota.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct MyQuota {
@@ -213,9 +185,7 @@ pub struct RecentQuery {
 
 /// A share that the caller is a member of.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-#[schema(as = MyShare)]
-pub struct MyShareDetails {
+pub struct MyShare {
     pub id: String,
     pub name: String,
     #[serde(rename = "type")]
@@ -239,40 +209,9 @@ pub struct MyShareDetails {
     pub limited_role: Option<LimitedRoleName>,
 }
 
-impl MyShareDetails {
-    /// Adds the limited role to a share.
-    pub fn new(share: MyShare, limited_role: Option<LimitedRoleName>) -> Self {
-        let MyShare {
-            id,
-            name,
-            share_type,
-            role,
-            owner_id,
-            quota_bytes,
-            used_bytes,
-            created_at,
-            no_access,
-        } = share;
-        Self {
-            id,
-            name,
-            share_type,
-            role,
-            owner_id,
-            quota_bytes,
-            used_bytes,
-            created_at,
-            no_access,
-            limited_role,
-        }
-    }
-}
-
 /// One page of the caller's shares.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-#[schema(as = MyShares)]
-pub struct MyShareList {
-    pub shares: Vec<MyShareDetails>,
+pub struct MyShares {
+    pub shares: Vec<MyShare>,
     pub total: u64,
 }

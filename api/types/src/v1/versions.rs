@@ -52,30 +52,6 @@ pub struct TrashEntry {
     /// The id of the user who deleted it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deleted_by: Option<String>,
-}
-
-/// One page of a share's trash, most recently deleted first.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct TrashList {
-    pub items: Vec<TrashEntry>,
-    pub total: u64,
-}
-
-// The next two types extend released ones and keep their schema names for generated clients.
-
-/// An item in the trash.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-#[schema(as = TrashEntry)]
-pub struct TrashItem {
-    #[serde(flatten)]
-    pub item: Item,
-    /// When the item was deleted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub deleted_at: Option<Time>,
-    /// The id of the user who deleted it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub deleted_by: Option<String>,
     /// Present if the item is gone for everyone but the share's owner and admins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retained: Option<Retained>,
@@ -87,38 +63,11 @@ pub struct TrashItem {
     pub kept_until: Option<Time>,
 }
 
-impl From<TrashItem> for TrashEntry {
-    fn from(TrashItem { item, deleted_at, deleted_by, .. }: TrashItem) -> Self {
-        Self { item, deleted_at, deleted_by }
-    }
-}
-
-impl From<TrashEntry> for TrashItem {
-    fn from(TrashEntry { item, deleted_at, deleted_by }: TrashEntry) -> Self {
-        Self {
-            item,
-            deleted_at,
-            deleted_by,
-            retained: None,
-            is_restricted: false,
-            kept_until: None,
-        }
-    }
-}
-
 /// One page of a share's trash, most recently deleted first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-#[schema(as = TrashList)]
-pub struct TrashPage {
-    pub items: Vec<TrashItem>,
+pub struct TrashList {
+    pub items: Vec<TrashEntry>,
     pub total: u64,
-}
-
-impl TrashPage {
-    pub fn new(items: Vec<TrashItem>, total: u64) -> Self {
-        Self { items, total }
-    }
 }
 
 /// Why an item is in the second stage of the trash.

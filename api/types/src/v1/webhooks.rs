@@ -75,25 +75,6 @@ pub struct Webhook {
     pub unlisted_from_number: Option<u64>,
     pub created_at: Time,
     pub updated_at: Time,
-}
-
-/// A page of webhooks and sinks, oldest first.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct WebhookList {
-    pub webhooks: Vec<Webhook>,
-    pub total: u64,
-}
-
-// The next two types extend released ones and keep their schema names for generated clients.
-
-/// A webhook or SIEM sink, and what waits for it. Its secret is never returned.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-#[schema(as = Webhook)]
-pub struct WebhookDetails {
-    #[serde(flatten)]
-    #[schema(inline)]
-    pub webhook: Webhook,
     /// Someone who set it up is no longer active. Its `status` is `disabled`, and its events wait
     /// until an administrator adopts it.
     #[serde(default)]
@@ -106,25 +87,11 @@ pub struct WebhookDetails {
     pub unknown_events: Vec<String>,
 }
 
-impl WebhookDetails {
-    pub fn new(webhook: Webhook, paused: bool, deferred: Vec<DeferredAction>) -> Self {
-        Self { webhook, paused, deferred, unknown_events: Vec::new() }
-    }
-}
-
 /// A page of webhooks and sinks, oldest first.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
-#[schema(as = WebhookList)]
-pub struct WebhookPage {
-    pub webhooks: Vec<WebhookDetails>,
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct WebhookList {
+    pub webhooks: Vec<Webhook>,
     pub total: u64,
-}
-
-impl WebhookPage {
-    pub fn new(webhooks: Vec<WebhookDetails>, total: u64) -> Self {
-        Self { webhooks, total }
-    }
 }
 
 /// An action whose events wait in the audit log because the receiver kept failing on it.

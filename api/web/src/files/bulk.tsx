@@ -139,7 +139,7 @@ export async function runBulk(
   return { results, undoAction };
 }
 
-export function reasonOf(error: Schemas['BulkError']): string {
+export function reasonOf(error: Schemas['ItemError']): string {
   if (error.code === 'PRECONDITION_FAILED') return text.changedSince;
   if (error.code === 'TRASHED') return text.itemOrFolderTrashed;
   return describeError({ ...error, reason: error.reason ?? 'unspecified' }, error.detail);

@@ -40,7 +40,7 @@ import { offerUndo } from './undo';
 type Request = Schemas['BulkRequest'];
 type Named = { id: string; name: string };
 /** Returns a better reason for a failure than the general one, if there is one. */
-type Explain<T> = (item: T, error: Schemas['BulkError']) => Promise<string | undefined>;
+type Explain<T> = (item: T, error: Schemas['ItemError']) => Promise<string | undefined>;
 
 const FOLDER_LISTS = [...LISTS, 'folder'];
 const TRASH_LISTS = [...LISTS, 'trash'];
@@ -162,7 +162,7 @@ export async function purgeItems(items: Item[]): Promise<void> {
 /** Deletes what the preview has counted, and nothing that was deleted later. */
 export async function emptyTrash(preview: Schemas['EmptyTrashPreview']): Promise<void> {
   const body = { share_ids: preview.share_ids, unchanged_since: preview.unchanged_since };
-  const failed = new Map<string, Schemas['BulkError']>();
+  const failed = new Map<string, Schemas['ItemError']>();
   let purged = 0;
   for (let hasMore = true; hasMore;) {
     const { results } = await runOperation(filesText.items(preview.total), (headers) =>

@@ -21,15 +21,13 @@ use api_ops::meta::table::compliance::ComplianceRefusal;
 use api_ops::meta::table::conflict::Conflict;
 use api_ops::meta::table::deletion::DeletionRefusal;
 use api_types::v1::error::{
-    Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, INDEX_BEHIND, ItemError, KEY_UNAVAILABLE,
-    LOCKED, Level, Loc, WAIT_DIMENSION,
+    Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, ItemError, Level, Loc,
 };
-use api_types::v1::reason::{self, Reason, WithReason};
+use api_types::v1::reason::{self, Reason};
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode, header};
 use node_base::{ConflictId, TenantId, Timestamp};
 
-pub use self::reasons::document_reasons;
 use crate::present;
 
 /// An error response that does not have its request id yet.
@@ -46,10 +44,6 @@ pub struct ApiError {
     pub size: Option<u64>,
     /// The rate limit that refused the request.
     pub rate: Option<Box<api_ops::limits::RateStatus>>,
-    /// A file lock refused the request: the response is 423 with the code [`LOCKED`].
-    pub is_locked: bool,
-    /// The response has the code [`KEY_UNAVAILABLE`]. An entry of a batch keeps `UNAVAILABLE`.
-    pub lacks_key: bool,
 }
 
 impl ApiError {
@@ -63,8 +57,6 @@ impl ApiError {
             conflict: None,
             size: None,
             rate: None,
-            is_locked: false,
-            lacks_key: false,
         }
     }
 
@@ -81,41 +73,30 @@ impl ApiError {
         Self { detail: Detail::Fields(vec![field]), ..Self::new(ErrorCode::Validation, "") }
     }
 
-    /// A refusal by a file lock. Inside a batch it has the code `ALREADY_RUNNING`, because
-    /// released clients cannot parse a batch result with an unknown code.
-    pub fn locked(sentence: impl Into<String>) -> Self {
-        Self { is_locked: true, ..Self::new(ErrorCode::AlreadyRunning, sentence) }
-    }
-
     #[must_use]
     pub fn because(self, reason: Reason) -> Self {
         Self { reason: Box::new(reason), ..self }
     }
 
-    /// Converts it to the error of one item of a batch.
-    pub fn into_item(mut self) -> (ItemError, Reason) {
-        let reason = std::mem::take(&mut *self.reason);
-        (ItemError { code: self.code, detail: self.body("", None).sentence() }, reason)
+    /// Converts it to the error of one item of a batch, or of a job.
+    pub fn into_item(self) -> ItemError {
+        // The manual documents these codes for items, and clients of 1.0.0 cannot parse the others.
+        let code = match self.code {
+            ErrorCode::Locked => ErrorCode::AlreadyRunning,
+            ErrorCode::KeyUnavailable => ErrorCode::Unavailable,
+            code => code,
+        };
+        let body = self.body("", None);
+        let detail = body.sentence();
+        ItemError { code, detail, reason: body.error.reason, params: body.error.params }
     }
 
     pub fn status(&self) -> StatusCode {
-        if self.is_locked {
-            return StatusCode::LOCKED;
-        }
         StatusCode::from_u16(self.code.status()).expect("codes have real statuses")
     }
 
     pub fn to_json(&self, request_id: &str, tenant: Option<TenantId>) -> Vec<u8> {
-        let body = self.clone().body(request_id, tenant);
-        let mut json = serde_json::json!(WithReason::new(body, Some((*self.reason).clone())));
-        if self.is_locked {
-            json["error"]["code"] = LOCKED.into();
-        } else if self.lacks_key {
-            json["error"]["code"] = KEY_UNAVAILABLE.into();
-        } else if self.more.dimension.as_deref() == Some(WAIT_DIMENSION) {
-            json["error"]["code"] = INDEX_BEHIND.into();
-        }
-        serde_json::to_vec(&json).expect("errors are plain data")
+        serde_json::to_vec(&self.clone().body(request_id, tenant)).expect("errors are plain data")
     }
 
     /// `retry_after` is in seconds.
@@ -153,7 +134,7 @@ impl ApiError {
     /// loses its parameters, because the new message may be meant to hide them.
     #[must_use]
     pub fn reword(mut self, code: ErrorCode, message: impl Into<String>) -> Self {
-        if self.code == code && !self.is_locked {
+        if self.code == code {
             self.reason.params.clear();
             match &mut self.detail {
                 Detail::Sentence(sentence) => *sentence = message.into(),
@@ -173,7 +154,9 @@ impl ApiError {
     }
 
     pub fn body(self, request_id: &str, tenant: Option<TenantId>) -> ErrorBody {
-        let mut error = ErrorInfo { request_id: request_id.to_owned(), ..*self.more };
+        let Reason { name: reason, params } = *self.reason;
+        let mut error =
+            ErrorInfo { request_id: request_id.to_owned(), reason, params, ..*self.more };
         if let (Some((id, row)), Some(tenant)) = (&self.conflict, tenant) {
             error.conflict = Some(Box::new(present::conflict(tenant, *id, row)));
         }
@@ -304,7 +287,9 @@ impl From<OpError> for ApiError {
                 tracing::debug!(reason, "the encryption key is unavailable");
                 let sentence = "The server cannot get its encryption key, so it cannot read or \
                                 store file content. Retry later, or ask your administrator.";
-                Self { lacks_key: true, ..Self::unavailable(sentence, 5) }
+                let mut error = Self::new(ErrorCode::KeyUnavailable, sentence);
+                error.more.retry_after = Some(5);
+                error
             }
             OpError::TooLarge { max } => {
                 let sentence = format!(
@@ -393,14 +378,18 @@ impl From<Refusal> for ApiError {
                 Self::new(ErrorCode::Unavailable, sentence)
             }
             Refusal::Link(refusal) => return link::refusal_error(refusal),
-            Refusal::FileLocked { holder, until } => Self::locked(format!(
-                "The item, or a folder above or an item below it, is locked by {} until {until}. \
-                 Try again later, or ask a manager of the share to break the lock.",
-                holder.as_deref().unwrap_or("another user")
-            )),
-            Refusal::EditorLockMismatch { .. } => {
-                Self::locked("The file is not locked by this editor session. Open it again.")
+            Refusal::FileLocked { holder, until } => {
+                let sentence = format!(
+                    "The item, or a folder above or an item below it, is locked by {} until \
+                     {until}. Try again later, or ask a manager of the share to break the lock.",
+                    holder.as_deref().unwrap_or("another user")
+                );
+                Self::new(ErrorCode::Locked, sentence)
             }
+            Refusal::EditorLockMismatch { .. } => Self::new(
+                ErrorCode::Locked,
+                "The file is not locked by this editor session. Open it again.",
+            ),
             Refusal::Compliance(refusal) => compliance(refusal),
             Refusal::Deletion(refusal) => deletion(&refusal),
             Refusal::KeyReused => {
@@ -632,10 +621,11 @@ mod tests {
     use api_ops::meta::Refusal;
     use api_ops::meta::outcome::{Expired, QuotaLevel, QuotaUsage};
     use api_ops::meta::table::budget::BudgetKind;
-    use api_types::v1::error::{ASK_QUOTA_OWNER, ErrorCode};
+    use api_types::v1::error::ErrorCode;
     use node_base::Timestamp;
 
     use super::ApiError;
+    use super::quota::ASK_QUOTA_OWNER;
 
     #[test]
     fn an_exceeded_quota_reports_the_free_space_and_the_trash() {

@@ -88,7 +88,7 @@ pub fn describe_code(code: ErrorCode) -> &'static str {
         Code::BudgetExceeded => tr("A usage limit has been reached. Try again later."),
         Code::RateLimited => tr("Too many attempts. Try again in a few minutes."),
         Code::Validation => tr("This entry or file name is not accepted. Check it and try again."),
-        Code::Unavailable | Code::UpstreamFailed | Code::UpstreamTimeout => {
+        Code::Unavailable | Code::KeyUnavailable | Code::UpstreamFailed | Code::UpstreamTimeout => {
             tr("The server is unavailable right now. Try again in a moment.")
         }
         _ => tr("Something went wrong. Reload the page and try again."),

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use api_client::{CallError, Client};
 use api_sync_core::Local;
 use api_types::v1::conflicts::Strategy;
-use api_types::v1::error::ErrorCode;
+use api_types::v1::error::{ErrorCode, ItemError};
 use api_types::v1::folders::ROOT;
-use api_types::v1::reason::{ItemResults, Reason};
+use api_types::v1::reason::Reason;
 use api_types::v1::sync::{
-    Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType, RegisterDevice, SnapshotLine,
+    Applied, Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType, RegisterDevice, SnapshotLine,
     SnapshotQuery,
 };
 use api_types::v1::{Item, ItemType};
@@ -87,13 +87,13 @@ pub(super) async fn place_folders(
         // The share's own strategy could create the folder under another name.
         let applied = apply(&engine.client, &place.share.id, Strategy::ServerWins, changes).await?;
         for result in applied.results {
-            let at: Option<usize> = result.value.client_ref.parse().ok();
+            let at: Option<usize> = result.client_ref.parse().ok();
             let Some(path) = at.and_then(|at| batch.get(at)).copied() else { continue };
             // The failure of its parent is reported already.
             if !folders.contains_key(split(path).0) {
                 continue;
             }
-            match created_item(path, result.value, result.reason.as_ref()) {
+            match created_item(path, result) {
                 Ok(item) => drop(folders.insert(path.to_owned(), item.id().to_owned())),
                 Err(failure) if failure.exit == Exit::Unavailable => return Err(failure),
                 Err(failure) => drop(problems.insert(path.to_owned(), failure.with_subject(path))),
@@ -154,14 +154,14 @@ pub async fn apply(
     share_id: &str,
     strategy: Strategy,
     changes: Vec<ApplyChange>,
-) -> Result<ItemResults<ApplyResult>, CallError> {
+) -> Result<Applied, CallError> {
     let apply = Apply {
         device_id: DEVICE.to_owned(),
         share_id: share_id.to_owned(),
         conflict_resolution: Some(strategy),
         changes,
     };
-    match client.apply_with_reasons(&apply).await {
+    match client.apply(&apply).await {
         Err(error) if error.status() == Some(404) => {
             let device = RegisterDevice {
                 device_id: DEVICE.to_owned(),
@@ -170,31 +170,24 @@ pub async fn apply(
                 client_version: None,
             };
             client.register_device(&device).await?;
-            client.apply_with_reasons(&apply).await
+            client.apply(&apply).await
         }
         other => other,
     }
 }
 
 /// Returns the item that a change has created.
-pub fn created_item(
-    path: &str,
-    result: ApplyResult,
-    reason: Option<&Reason>,
-) -> Result<Item, Failure> {
+pub fn created_item(path: &str, result: ApplyResult) -> Result<Item, Failure> {
     match (result.status, result.resource) {
         (ApplyStatus::Applied, Some(item)) => Ok(item),
         (ApplyStatus::Applied, None) => Err(TransferError::Unreadable(path.to_owned()).into()),
-        (ApplyStatus::Conflict | ApplyStatus::Rejected, _) => Err(result
-            .error
-            .map_or_else(name_taken, |error| Failure::refused(error.code, error.detail, reason))),
+        (ApplyStatus::Conflict | ApplyStatus::Rejected, _) => {
+            Err(result.error.map_or_else(name_taken, Failure::refused))
+        }
     }
 }
 
 fn name_taken() -> Failure {
-    Failure::refused(
-        ErrorCode::NameConflict,
-        "An item with this name already exists.".to_owned(),
-        None,
-    )
+    let detail = "An item with this name already exists.".to_owned();
+    Failure::refused(ItemError::new(ErrorCode::NameConflict, detail, Reason::default()))
 }

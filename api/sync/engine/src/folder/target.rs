@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use api_client::{Client, Lookup};
+use api_client::Client;
 use api_types::v1::Item;
 use api_types::v1::folders::{FolderQuery, ROOT};
 use api_types::v1::shared_items::FOLDER_NAME;
@@ -127,7 +127,7 @@ impl Target {
         }
         let path = format!("/{}", record.place.split_once(":/").unwrap_or_default().1);
         match Box::pin(client.lookup(share_id, &path)).await? {
-            Lookup::Found(item) if record.syncs_with(share_id, item.id()) => {
+            Some(item) if record.syncs_with(share_id, item.id()) => {
                 Self::fetch(client, share_id, item.id()).await
             }
             _ => Err(gone(&record.place)),

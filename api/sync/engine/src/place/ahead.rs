@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use api_client::{Client, Lookup};
+use api_client::Client;
 use futures_util::future::join_all;
 
 use super::{Found, Place};
@@ -35,11 +35,8 @@ impl Ahead {
         });
         let lookups = paths.filter(|names| !names.is_empty()).map(|names| async move {
             let path = format!("/{}", names.join("/"));
-            match client.lookup(share_id, &path).await.ok()? {
-                Lookup::Found(item) => Some((names, Some(Found::Item(*item)))),
-                Lookup::Missing => Some((names, None)),
-                Lookup::Unsupported => None,
-            }
+            let found = client.lookup(share_id, &path).await.ok()?;
+            Some((names, found.map(Found::Item)))
         });
         Self(join_all(lookups).await.into_iter().flatten().collect())
     }

@@ -2,7 +2,6 @@
 
 use api_client::{CallError, Client};
 use api_types::v1::conflicts::Strategy;
-use api_types::v1::reason::WithReason;
 use api_types::v1::sync::{AcknowledgeCursor, Apply, ApplyChange, ApplyResult, RegisterDevice};
 
 use crate::host::Platform;
@@ -26,13 +25,13 @@ impl Device {
         client: &Client,
         strategy: Strategy,
         changes: Vec<ApplyChange>,
-    ) -> Result<Vec<WithReason<ApplyResult>>, CallError> {
+    ) -> Result<Vec<ApplyResult>, CallError> {
         let (device_id, share_id) = (self.id(), self.share_id.clone());
         let apply = Apply { device_id, share_id, conflict_resolution: Some(strategy), changes };
-        let applied = match client.apply_with_reasons(&apply).await {
+        let applied = match client.apply(&apply).await {
             Err(error) if error.status() == Some(404) => {
                 self.register(client).await?;
-                client.apply_with_reasons(&apply).await?
+                client.apply(&apply).await?
             }
             other => other?,
         };

@@ -46,7 +46,7 @@ pub(crate) async fn is_upload_only(
     if folder_id.is_some() {
         return Ok(true);
     }
-    let shares = client.my_share_details().await?.shares;
+    let shares = client.my_shares().await?.shares;
     Ok(shares.iter().any(|it| it.id == share_id && it.limited_role.is_some()))
 }
 

@@ -44,11 +44,10 @@ pub async fn send(
     engine.store_intents(vec![intent::upload(source, target, &chunks, None)]).await?;
     let applied = device.apply(&engine.client, Strategy::KeepBoth, vec![change]).await;
     let result = match applied.map(|mut results| results.pop()) {
-        Ok(Some(result)) if result.value.status != ApplyStatus::Rejected => result.value,
+        Ok(Some(result)) if result.status != ApplyStatus::Rejected => result,
         other => {
             upload::abandon(engine, &session).await;
-            let (error, reason) = other?.map_or((None, None), |it| (it.value.error, it.reason));
-            return Err(TransferError::of_item(&source.path, error, reason));
+            return Err(TransferError::of_item(&source.path, other?.and_then(|it| it.error)));
         }
     };
     engine.count_file(source.stamp.size);

@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use api_client::{CallError, Client, Machine, Traffic, reason_from_released_wording};
+use api_client::{CallError, Client, Machine, Traffic};
 use api_language::Message;
 use api_sync_core::Step;
 use api_types::v1::conflicts::Conflict;
@@ -443,11 +443,12 @@ impl TransferError {
 
 impl TransferError {
     /// The error of one entry of a batch.
-    pub fn of_item(path: &str, error: Option<ItemError>, reason: Option<Reason>) -> Self {
+    pub fn of_item(path: &str, error: Option<ItemError>) -> Self {
         let path = path.to_owned();
-        let Some(ItemError { code, detail }) = error else { return Self::Mismatch(path) };
-        let reason =
-            Box::new(reason.unwrap_or_else(|| reason_from_released_wording(code, &detail)));
+        let Some(ItemError { code, detail, reason, params }) = error else {
+            return Self::Mismatch(path);
+        };
+        let reason = Box::new(Reason { name: reason, params });
         let detail = failure::server_message(&reason, detail);
         match code {
             ErrorCode::NameConflict => Self::NameTaken(path),
@@ -455,7 +456,7 @@ impl TransferError {
                 Self::ChangedRemotely(path)
             }
             // A job or another user's lock holds the item for a while, or a suspension began.
-            ErrorCode::AlreadyRunning | ErrorCode::AuthzUserSuspended => {
+            ErrorCode::AlreadyRunning | ErrorCode::Locked | ErrorCode::AuthzUserSuspended => {
                 Self::Rejected { path, detail, reason, exit: Exit::Unavailable }
             }
             _ => Self::Rejected { path, detail, reason, exit: failure::exit_of_item(code) },

@@ -259,12 +259,12 @@ async fn preview(cli: &Cli, client: &Client, changes: Vec<AccessChange>) -> Resu
         None => InheritanceQuery::default(),
     };
     let mut request = AccessPreviewRequest { changes, limit: Some(PREVIEW_PAGE), offset: None };
-    let mut preview = client.preview_access_with(&request, query).await?;
+    let mut preview = client.preview_access(&request, query).await?.preview;
     for offset in
         (PREVIEW_PAGE..u32::try_from(preview.total).unwrap_or(0)).step_by(PREVIEW_PAGE as usize)
     {
         request.offset = Some(offset);
-        preview.entries.extend(client.preview_access_with(&request, query).await?.entries);
+        preview.entries.extend(client.preview_access(&request, query).await?.preview.entries);
     }
     if cli.output.json {
         cli.output.document(&preview)?;

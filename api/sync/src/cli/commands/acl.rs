@@ -52,7 +52,7 @@ impl Resource {
         let Some((kind, id)) = stated_id(text.trim_end_matches([':', '/'])) else {
             return Err(failure);
         };
-        let Ok(sharing) = client.sharing_details(kind, id).await else { return Err(failure) };
+        let Ok(sharing) = client.sharing(kind, id).await else { return Err(failure) };
         Ok(Self { place: None, share_id: sharing.share_id, kind, id: id.to_owned() })
     }
 
@@ -175,7 +175,6 @@ async fn list(cli: &Cli, client: &Client, text: &str) -> Result<(), Failure> {
         cli.output
             .terminal_line("Inheritance is off: the entries of parent folders do not apply.")?;
     }
-    // Older servers lack this route.
     let origin = client.restriction_origin(resource.kind, &resource.id).await.ok();
     if let Some(origin) = origin.filter(|origin| origin.carried_over_at.is_some()) {
         let from = origin.predecessor_name.unwrap_or_else(|| "an earlier item".to_owned());
@@ -431,8 +430,8 @@ pub(super) async fn restriction_options(
     id: &str,
 ) -> InheritanceQuery {
     let mut query = InheritanceQuery::default();
-    // A failed request must not weaken the restriction. An older server ignores the option.
-    let sharing = client.sharing_details(kind, id).await.ok();
+    // A failed request must not weaken the restriction.
+    let sharing = client.sharing(kind, id).await.ok();
     query.limit_owners = sharing.is_none_or(|sharing| sharing.can_limit_owners);
     query
 }
@@ -440,7 +439,7 @@ pub(super) async fn restriction_options(
 /// Says what a restriction means for links. If one still opens the item, names those on it and
 /// above it that the caller manages.
 async fn warn_about_links(cli: &Cli, client: &Client, resource: &Resource) {
-    let Ok(sharing) = client.sharing_details(resource.kind, &resource.id).await else { return };
+    let Ok(sharing) = client.sharing(resource.kind, &resource.id).await else { return };
     let path = resource.shown();
     if !(sharing.outside_access.has_open_link || sharing.outside_access.has_restricted_link) {
         cli.output.message(&format!("note: links on the folders above leave out {path}"));

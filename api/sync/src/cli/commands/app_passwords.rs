@@ -29,14 +29,6 @@ pub(super) async fn run(cli: &Cli, command: AppPasswordCommand) -> Result<(), Fa
                 permissions: None,
             };
             let created = client.create_app_password(&new).await?;
-            // An earlier release ignores the field.
-            if new.resource_id.is_some() && created.limit.is_none() {
-                client.revoke_app_password(&created.id).await?;
-                let message = "this server cannot limit an app password to a folder";
-                return Err(
-                    Failure::new(Exit::Failed, message).hint("ask its administrator to upgrade it")
-                );
-            }
             let user = &created.username;
             cli.output.message(&format!("app password for {user}; it is not shown again:"));
             cli.output.show(&created, || vec![created.secret.clone()])

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use api_client::Client;
 use api_types::v1::bulk::{BulkItem, BulkOperation, BulkRequest, BulkResult, BulkStatus};
-use api_types::v1::reason::Reason;
 
 use crate::cli::commands::{Cli, jobs};
 use crate::failure::{Exit, Failure};
@@ -51,10 +50,7 @@ impl Selection {
     pub(super) fn sort(&mut self, mut results: Vec<BulkResult>) -> Vec<BulkResult> {
         for result in &mut results {
             let Some(error) = result.error.take() else { continue };
-            let mut reason = Reason::default();
-            reason.name = error.reason.unwrap_or_default();
-            reason.params = error.params.into_iter().collect();
-            let failure = Failure::refused(error.code, error.detail, Some(&reason));
+            let failure = Failure::refused(error);
             self.problems
                 .push(failure.with_subject(self.shown.get(&result.id).unwrap_or(&result.id)));
         }

@@ -338,7 +338,7 @@ async fn keeps_readers(client: &Client, item: &Item, to: &str) -> Result<bool, C
     if !client.effective_permissions(&query).await?.can_manage_permissions {
         return Ok(false);
     }
-    let sharing = client.sharing_details(ResourceType::File, &file.id).await?;
+    let sharing = client.sharing(ResourceType::File, &file.id).await?;
     let from = file.folder_id.as_deref().unwrap_or(&file.share_id);
     Ok(!sharing.is_restricted
         && !sharing.has_denials

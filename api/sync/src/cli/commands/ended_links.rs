@@ -26,7 +26,7 @@ impl EndedLinks {
         keeps: bool,
     ) -> Result<Self, Failure> {
         let request = AccessPreviewRequest { changes: vec![change], limit: Some(1), offset: None };
-        match Box::pin(client.preview_access_in_detail(&request, query)).await {
+        match Box::pin(client.preview_access(&request, query)).await {
             Ok(found) => {
                 Ok(Self { known: found.ended_links, count: found.ended_link_count, keeps })
             }

@@ -53,11 +53,7 @@ async fn list(cli: &Cli, client: &Client, scope: ScopeArgument) -> Result<(), Fa
         ScopeArgument::Tenant => JobScope::Tenant,
         ScopeArgument::Cluster => JobScope::Cluster,
     };
-    let jobs = match client.jobs(scope).await {
-        // An older server finishes every operation within its request.
-        Err(error) if error.is_unknown_route() => Vec::new(),
-        other => other?,
-    };
+    let jobs = client.jobs(scope).await?;
     if cli.output.json {
         return jobs.iter().try_for_each(|job| cli.output.document(job));
     }
@@ -91,10 +87,7 @@ pub(super) async fn wait(cli: &Cli, client: &Client, mut job: Job) -> Result<Job
     if !job.status.is_final() {
         bar.println(format!("running on the server; to stop it: scaidrive jobs cancel {id}"));
     }
-    let (mut interval, mut reason) = (POLL_FIRST, None);
-    if job.status == JobStatus::Failed {
-        reason = client.job_with_reason(&id).await.ok().and_then(|job| job.reason);
-    }
+    let mut interval = POLL_FIRST;
     while !job.status.is_final() {
         match job.progress.total {
             Some(total) => bar.set_length(total),
@@ -103,17 +96,16 @@ pub(super) async fn wait(cli: &Cli, client: &Client, mut job: Job) -> Result<Job
         bar.set_position(job.progress.done);
         cli.world.sleep(interval).await;
         interval = backoff::next(interval, POLL_MAX);
-        let polled = client.job_with_reason(&id).await.map_err(|error| {
+        job = client.job(&id).await.map_err(|error| {
             bar.finish_and_clear();
             Failure::from(error).hint(format!("the job continues: scaidrive jobs wait {id}"))
         })?;
-        (job, reason) = (polled.value, polled.reason);
     }
     bar.finish_and_clear();
     match (job.status, &job.error) {
         (JobStatus::Succeeded, _) => Ok(job),
         (JobStatus::Failed, Some(error)) => {
-            let failure = Failure::refused(error.code, error.message.clone(), reason.as_ref());
+            let failure = Failure::refused(error.clone().into());
             Err(failure.with_subject(&format!("job {id} failed")))
         }
         (ended, _) => Err(Failure::new(Exit::Failed, format!("job {id}: {}", status(ended)))),

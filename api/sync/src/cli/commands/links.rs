@@ -12,7 +12,7 @@ use node_base::limits;
 use crate::cli::commands::{Cli, ended_links, unchecked};
 use crate::cli::link_args::{EventArgument, LinkCommand, NewLink, TypeArgument};
 use crate::cli::table::Table;
-use crate::failure::{Exit, Failure};
+use crate::failure::Failure;
 use crate::place::{Found, Place};
 
 pub(crate) async fn run(cli: &Cli, command: LinkCommand) -> Result<(), Failure> {
@@ -22,7 +22,7 @@ pub(crate) async fn run(cli: &Cli, command: LinkCommand) -> Result<(), Failure> 
         LinkCommand::List { place, all } => list(cli, &client, place.as_deref(), all).await,
         LinkCommand::Enable { link } => {
             let id = find_id(&client, &link).await?;
-            let link = client.update_link(&id, &ended_links::enabling()).await.map_err(failure)?;
+            let link = client.update_link(&id, &ended_links::enabling()).await?;
             if let Some(reason) = &link.status_reason {
                 cli.output.message(&format!("warning: {reason}"));
             }
@@ -33,7 +33,7 @@ pub(crate) async fn run(cli: &Cli, command: LinkCommand) -> Result<(), Failure> 
         }
         LinkCommand::Revoke { link } => {
             let id = find_id(&client, &link).await?;
-            client.revoke_link(&id).await.map_err(failure)?;
+            client.revoke_link(&id).await?;
             let revoked = serde_json::json!({"id": id, "status": "revoked"});
             cli.output.show(&revoked, || vec![format!("revoked link {id}")])
         }
@@ -41,14 +41,6 @@ pub(crate) async fn run(cli: &Cli, command: LinkCommand) -> Result<(), Failure> 
             log(cli, &client, &find_id(&client, &link).await?, limit).await
         }
     }
-}
-
-fn failure(error: CallError) -> Failure {
-    if error.is_unknown_route() {
-        return Failure::new(Exit::Failed, "this server does not support links")
-            .hint("ask its administrator to upgrade it");
-    }
-    error.into()
 }
 
 /// Returns the id of the link that an id, a URL, a token or a short code names.
@@ -60,7 +52,7 @@ async fn find_id(client: &Client, text: &str) -> Result<String, Failure> {
     let parts: Vec<&str> = text.split(['/', '?', '#']).filter(|part| !part.is_empty()).collect();
     let is_named =
         |link: &Link| parts.contains(&&*link.token) || parts.contains(&&*link.short_code);
-    let links = client.links(&LinksQuery::default()).await.map_err(failure)?;
+    let links = client.links(&LinksQuery::default()).await?;
     links.into_iter().find(is_named).map(|link| link.id).ok_or_else(|| {
         Failure::not_found("none of your links has this id or URL")
             .hint("list your links: scaidrive link list")
@@ -95,7 +87,7 @@ fn refusal(error: CallError, place: &Place) -> Failure {
         (_, Some(ErrorCode::PermissionDenied)) => {
             format!("a link needs the share permission; check with: scaidrive acl explain {place}")
         }
-        _ => return failure(error),
+        _ => return error.into(),
     };
     Failure::from(error).hint(hint)
 }
@@ -167,7 +159,7 @@ async fn list(cli: &Cli, client: &Client, place: Option<&str>, all: bool) -> Res
             (_, id) => filter.resource_id = Some(id),
         }
     }
-    let mut links = client.links(&filter).await.map_err(failure)?;
+    let mut links = client.links(&filter).await?;
     links.retain(|link| all || link.status != LinkStatus::Revoked);
     if cli.output.json {
         return links.iter().try_for_each(|link| cli.output.document(link));
@@ -205,7 +197,7 @@ async fn log(cli: &Cli, client: &Client, id: &str, limit: u32) -> Result<(), Fai
     for offset in (0..limit).step_by(limits::PAGE_MAX as usize) {
         let wanted = (limit - offset).min(limits::PAGE_MAX);
         let page = client.link_log(id, PageQuery { limit: Some(wanted), offset: Some(offset) });
-        let page = page.await.map_err(failure)?;
+        let page = page.await?;
         entries.extend(page.sessions);
         if u64::from(offset + wanted) >= page.total {
             break;

@@ -8,7 +8,7 @@ use crate::cli::commands::Cli;
 pub(super) async fn report(cli: &Cli, client: &Client, id: &str) {
     let list = match client.lost_access(id).await {
         Ok(list) if list.total > 0 => list,
-        // An older server, and a caller who does not administer the share, restore all access.
+        // A caller who does not administer the share restores all access.
         Err(error) if !matches!(error.status(), Some(403 | 404)) => {
             return cli.output.message(&format!("cannot check for lost access: {error}"));
         }

@@ -6,7 +6,7 @@ use api_types::v1::ResourceType;
 use api_types::v1::permissions::PrincipalType;
 use api_types::v1::shares::{AddMember, MemberType, PatchMember, RoleName};
 use api_types::v1::sharing::{AccessGrant, LimitedRoleName};
-use api_types::v1::users::MyShareDetails;
+use api_types::v1::users::MyShare;
 
 use crate::cli::args::RoleArgument;
 use crate::cli::commands::Cli;
@@ -17,7 +17,7 @@ use crate::cli::table::Table;
 use crate::failure::Failure;
 use crate::place::Place;
 
-pub(super) fn own_role(share: &MyShareDetails) -> &'static str {
+pub(super) fn own_role(share: &MyShare) -> &'static str {
     match share.limited_role {
         Some(LimitedRoleName::Editor) => "editor",
         Some(LimitedRoleName::Uploader) => "uploader",
@@ -28,7 +28,7 @@ pub(super) fn own_role(share: &MyShareDetails) -> &'static str {
 /// Returns the editors and uploaders of a share, who have ACL entries instead of a membership.
 async fn limited_grants(client: &Client, share_id: &str) -> Result<Vec<AccessGrant>, Failure> {
     let mut grants = match client.sharing(ResourceType::Share, share_id).await {
-        // An older server, or a caller who may not see the grants.
+        // The caller may not see the grants.
         Err(error) if matches!(error.status(), Some(403 | 404)) => Vec::new(),
         other => other?.grants,
     };
@@ -178,7 +178,7 @@ pub(super) async fn with_role_hint(cli: &Cli, target: &str, failure: Failure) ->
             return Some("ask the person who shared it for the contributor role".to_owned());
         }
         let share = place.share;
-        let mine = client.my_share_details().await.ok()?.shares;
+        let mine = client.my_shares().await.ok()?.shares;
         let name = &share.name;
         Some(match own_role(mine.iter().find(|mine| mine.id == share.id)?) {
             role @ ("reader" | "editor" | "uploader") => format!(

@@ -86,7 +86,7 @@ pub(super) async fn inbox(cli: &Cli, arguments: InboxArguments) -> Result<(), Fa
             let mut marks = MarkNoticesRead { ids, up_to: None };
             if marks.ids.is_empty() {
                 let newest = NoticesQuery { limit: Some(1), ..NoticesQuery::default() };
-                marks.up_to = client.notices(&newest).await?.notices.first().map(|it| it.id);
+                marks.up_to = client.notices(&newest).await?.notices.first().map(|it| it.notice.id);
             }
             client.mark_notices_read(&marks).await?;
             cli.output.show(&marks, || vec!["marked as read".to_owned()])
@@ -101,7 +101,7 @@ async fn list(cli: &Cli, client: &Client, all: bool) -> Result<(), Failure> {
     let mut query = NoticesQuery { unread: !all, limit: Some(100), ..NoticesQuery::default() };
     let mut notices = Vec::new();
     loop {
-        let page = client.detailed_notices(&query).await?;
+        let page = client.notices(&query).await?;
         notices.extend(page.notices);
         query.before = page.next_before;
         if query.before.is_none() {

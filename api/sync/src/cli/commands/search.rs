@@ -84,9 +84,9 @@ async fn search_files(
     is_hybrid: bool,
 ) -> Result<(), Failure> {
     let found = if is_hybrid {
-        client.search_hybrid_page(request).await?
+        client.search_hybrid(request).await?
     } else {
-        client.search_page(request).await?
+        client.search(request).await?
     };
     if found.semantic == Some(false) && !found.query.is_empty() {
         cli.output.message("warning: semantic search is off or failing; ranking by keyword only");
@@ -138,11 +138,10 @@ async fn search_passages(
         wait_for_cursor: request.wait_for_cursor,
         wait_ms: request.wait_ms,
     };
-    let found =
-        client.search_semantic_page(&request).await.map_err(|error| match error.code() {
-            Some(ErrorCode::NotConfigured) => Failure::from(error).hint(ENABLE_HINT),
-            _ => error.into(),
-        })?;
+    let found = client.search_semantic(&request).await.map_err(|error| match error.code() {
+        Some(ErrorCode::NotConfigured) => Failure::from(error).hint(ENABLE_HINT),
+        _ => error.into(),
+    })?;
     warn_of_scans(cli, found.pending);
     if cli.output.json {
         return cli.output.document(&found);

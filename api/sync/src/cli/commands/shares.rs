@@ -4,7 +4,7 @@ use api_client::Client;
 use api_types::Patch;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::shares::{CreateShare, NamePolicyName, PatchShareSettings, Share, ShareType};
-use api_types::v1::users::MyShareDetails;
+use api_types::v1::users::MyShare;
 
 use crate::cli::args::{NewShare, PolicyArgument, ShareCommand, TypeArgument};
 use crate::cli::commands::{Cli, members};
@@ -16,9 +16,9 @@ use crate::place::Place;
 
 pub(crate) async fn list(cli: &Cli) -> Result<(), Failure> {
     let client = cli.client()?;
-    let shares = client.my_share_details().await?;
+    let shares = client.my_shares().await?;
     if cli.output.json || !cli.output.is_terminal() {
-        let line = |share: &MyShareDetails| {
+        let line = |share: &MyShare| {
             let (role, used) = (members::own_role(share), size(share.used_bytes));
             format!("{}  {role:<11}  {used:>10}  {}", share.id, share.name)
         };
@@ -81,8 +81,8 @@ async fn create(cli: &Cli, client: &Client, new: NewShare) -> Result<(), Failure
         return Err(Failure::new(Exit::Conflict, text).hint("choose another name"));
     }
     let owner_id = match owner {
-        Some(owner) => Principal::find(client, &owner).await?.id,
-        None => client.me().await?.id,
+        Some(owner) => Some(Principal::find(client, &owner).await?.id),
+        None => None,
     };
     let name_policy = Patch::Set(match name_policy {
         PolicyArgument::Portable => NamePolicyName::Portable,
@@ -94,7 +94,7 @@ async fn create(cli: &Cli, client: &Client, new: NewShare) -> Result<(), Failure
     };
     let request = CreateShare {
         name,
-        share_type,
+        share_type: Some(share_type),
         owner_id,
         description,
         quota_bytes: quota,

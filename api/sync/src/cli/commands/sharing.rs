@@ -9,8 +9,7 @@ use api_types::v1::permissions::{PermissionName, PrincipalType};
 use api_types::v1::shares::RoleName;
 use api_types::v1::sharing::{
     AccessGrant, AccessRequest, ApproveAccessRequest, CreateAccessRequest, CreateGrants,
-    GrantRecipient, GrantUpdate, GrantedRecipient, GrantsRequest, LimitedRoleName, SharingDetails,
-    SharingSettings,
+    GrantRecipient, GrantedRecipient, LimitedRoleName, PatchGrant, Sharing, SharingSettings,
 };
 use api_types::v1::{Item, ResourceType};
 
@@ -128,12 +127,11 @@ async fn role_fields(
         GrantRoleArgument::Editor => (LimitedRoleName::Editor, "editor"),
         GrantRoleArgument::Uploader => (LimitedRoleName::Uploader, "uploader"),
     };
-    // An older server would ignore the field and report success.
-    let offered = client.sharing_details(resource.kind, &resource.id).await?;
+    let offered = client.sharing(resource.kind, &resource.id).await?;
     if !offered.grantable_limited_roles.contains(&limited) {
         let message = format!("you cannot give the role {name} on {}", resource.shown);
         return Err(Failure::new(Exit::Failed, message)
-            .hint("it needs the right to share, an upgraded server and, for uploader, a folder"));
+            .hint("it needs the right to share and, for uploader, a folder"));
     }
     Ok((RoleName::Reader, Some(limited), name))
 }
@@ -189,11 +187,15 @@ async fn add(cli: &Cli, client: &Client, new: NewGrants) -> Result<(), Failure> 
         });
     }
     let (role, limited_role, shown_role) = role_fields(client, &resource, new.role).await?;
-    let request = CreateGrants { recipients, role, message: new.message, expires_at: new.until };
-    let mut request = GrantsRequest::from(request);
-    request.limited_role = limited_role;
-    request.include_history = new.include_history.then_some(true);
-    let created = client.create_grants_with(resource.kind, &resource.id, &request).await?;
+    let request = CreateGrants {
+        recipients,
+        role,
+        message: new.message,
+        expires_at: new.until,
+        include_history: new.include_history.then_some(true),
+        limited_role,
+    };
+    let created = client.create_grants(resource.kind, &resource.id, &request).await?;
     cli.output.show(&created, || {
         let line = |one: &GrantedRecipient| {
             let name = one.email.as_ref().or(one.name.as_ref()).unwrap_or(&one.principal_id);
@@ -204,7 +206,7 @@ async fn add(cli: &Cli, client: &Client, new: NewGrants) -> Result<(), Failure> 
         };
         created.recipients.iter().map(line).collect()
     })?;
-    if let Ok(mut sharing) = client.sharing_details(resource.kind, &resource.id).await
+    if let Ok(mut sharing) = client.sharing(resource.kind, &resource.id).await
         && (limited_role.is_some() || sharing.has_denials)
     {
         let is_new = |id: &str| created.recipients.iter().any(|one| one.principal_id == id);
@@ -262,7 +264,7 @@ fn name_of(grant: &AccessGrant) -> String {
 
 async fn list(cli: &Cli, client: &Client, text: &str) -> Result<(), Failure> {
     let resource = Resource::find(client, text).await?;
-    let sharing = client.sharing_details(resource.kind, &resource.id).await?;
+    let sharing = client.sharing(resource.kind, &resource.id).await?;
     if cli.output.json {
         return cli.output.document(&sharing);
     }
@@ -293,7 +295,7 @@ async fn list(cli: &Cli, client: &Client, text: &str) -> Result<(), Failure> {
 }
 
 /// Returns what the table of grants does not show.
-fn describe_effect(sharing: &SharingDetails) -> Vec<String> {
+fn describe_effect(sharing: &Sharing) -> Vec<String> {
     let mut lines = Vec::new();
     for effective in &sharing.effective_grants {
         let id = Some(&effective.principal_id);
@@ -332,7 +334,7 @@ const INCOMPLETE: &str = "warning: there are too many ACLs or grants to list the
 async fn list_all(cli: &Cli, client: &Client, text: &str) -> Result<(), Failure> {
     let resource = Resource::find(client, text).await?;
     let inner = client.inner_grants(resource.kind, &resource.id, None).await?;
-    let sharing = client.sharing_details(resource.kind, &resource.id).await?;
+    let sharing = client.sharing(resource.kind, &resource.id).await?;
     if cli.output.json {
         return cli.output.document(&serde_json::json!({"sharing": sharing, "inner": inner}));
     }
@@ -445,14 +447,7 @@ async fn change(cli: &Cli, client: &Client, new: GrantChange) -> Result<(), Fail
         None if new.no_end => Patch::Clear,
         None => Patch::Absent,
     };
-    // An older server would ignore the field and report success.
-    if new.no_history
-        && !client.sharing_details(resource.kind, &resource.id).await?.can_hide_history
-    {
-        return Err(Failure::new(Exit::Failed, "this server cannot hide the history from guests")
-            .hint("ask its administrator to upgrade it"));
-    }
-    let mut patch = GrantUpdate::default();
+    let mut patch = PatchGrant::default();
     if let Some(role) = new.role {
         let (role, limited_role, _) = role_fields(client, &resource, role).await?;
         patch.role = limited_role.is_none().then_some(role);
@@ -460,7 +455,7 @@ async fn change(cli: &Cli, client: &Client, new: GrantChange) -> Result<(), Fail
     }
     patch.expires_at = expires_at;
     patch.include_history = (new.include_history || new.no_history).then_some(new.include_history);
-    client.update_grant_with(resource.kind, &resource.id, &id, &patch).await?;
+    client.update_grant(resource.kind, &resource.id, &id, &patch).await?;
     cli.output
         .show(&patch, || vec![format!("changed the access of {} to {}", new.who, resource.shown)])
 }

@@ -21,10 +21,7 @@ pub(super) async fn run(cli: &Cli, arguments: SignInPolicyArguments) -> Result<(
     };
     if policy.require_single_sign_on {
         let is_confirmed = arguments.yes || old.require_single_sign_on;
-        match client.unlinked_accounts(&tenant_id).await {
-            Err(error) if error.is_unknown_route() => {}
-            unlinked => confirm_lockout(cli, &unlinked?, is_confirmed)?,
-        }
+        confirm_lockout(cli, &client.unlinked_accounts(&tenant_id).await?, is_confirmed)?;
     }
     if policy != old {
         client.set_sign_in_policy(&tenant_id, policy).await?;

@@ -145,7 +145,7 @@ pub(crate) async fn list(cli: &Cli, share: &str, purge: Option<String>) -> Resul
     let users = all.iter().filter_map(|(_, entry)| entry.deleted_by.as_deref()).collect();
     let names = Names::load(&client, &place.share.id, users).await;
     let mut table = Table::new(&["DELETED", "BY", "SIZE", "PATH", "ID"]).right(&[2]);
-    for (path, TrashEntry { item, deleted_at, deleted_by }) in &all {
+    for (path, TrashEntry { item, deleted_at, deleted_by, .. }) in &all {
         let deleted = deleted_at.map_or_else(|| "-".to_owned(), |time| cli.output.time(time));
         let by = deleted_by.as_deref().map_or("-", |id| names.of(id));
         table.row(&[&deleted, by, &browse::size(item), path, item.id()]);

@@ -5,8 +5,7 @@ use std::path::Path;
 use api_client::Client;
 use api_types::v1::PageQuery;
 use api_types::v1::webhooks::{
-    CreateWebhook, RetryWebhook, SetAsideAction, WebhookDetails, WebhookSecret, WebhookStatus,
-    WebhookType,
+    CreateWebhook, RetryWebhook, SetAsideAction, Webhook, WebhookSecret, WebhookStatus, WebhookType,
 };
 
 use crate::cli::audit_args::{NewWebhook, ProtocolArgument, SetAsideSelection, WebhookCommand};
@@ -94,17 +93,13 @@ async fn add(cli: &Cli, client: &Client, new: NewWebhook) -> Result<(), Failure>
         enabled: None,
     };
     let webhook = client.create_webhook(&request).await?;
-    // The webhook exists, so a failed check must not fail the command.
-    let listed = client.webhook_details().await.unwrap_or_default();
-    if let Some(details) = listed.iter().find(|it| it.webhook.id == webhook.id) {
-        warn_of_unknown_events(cli, details);
-    }
+    warn_of_unknown_events(cli, &webhook);
     cli.output.show(&webhook, || vec![webhook.id.clone()])
 }
 
-fn warn_of_unknown_events(cli: &Cli, details: &WebhookDetails) {
-    let id = &details.webhook.id;
-    for pattern in &details.unknown_events {
+fn warn_of_unknown_events(cli: &Cli, webhook: &Webhook) {
+    let id = &webhook.id;
+    for pattern in &webhook.unknown_events {
         cli.output.message(&format!(
             "warning: no action matches {pattern}, so {id} gets no such event; see \"Audit \
              actions\" in the manual"
@@ -113,18 +108,18 @@ fn warn_of_unknown_events(cli: &Cli, details: &WebhookDetails) {
 }
 
 async fn list(cli: &Cli, client: &Client) -> Result<(), Failure> {
-    let webhooks = client.webhook_details().await?;
+    let webhooks = client.webhooks().await?;
     if cli.output.json {
         return webhooks.iter().try_for_each(|webhook| cli.output.document(webhook));
     }
     let mut table =
         Table::new(&["ID", "NAME", "TYPE", "STATUS", "EVENTS", "SET ASIDE", "ERROR", "WAITING"]);
-    for details in &webhooks {
-        warn_of_unknown_events(cli, details);
-        let (webhook, waiting) = (&details.webhook, describe_waiting(details));
+    for webhook in &webhooks {
+        warn_of_unknown_events(cli, webhook);
+        let waiting = describe_waiting(webhook);
         let (id, name, kind) = (&webhook.id, &webhook.name, variant_name(webhook.kind));
         let status =
-            if details.paused { "paused".to_owned() } else { variant_name(webhook.status) };
+            if webhook.paused { "paused".to_owned() } else { variant_name(webhook.status) };
         let (events, error) = (webhook.events.join(","), webhook.last_error.as_deref());
         let set_aside = match webhook.unlisted_from_number {
             Some(from) => format!("{}, and more from number {from}", webhook.set_aside),
@@ -136,9 +131,9 @@ async fn list(cli: &Cli, client: &Client) -> Result<(), Failure> {
     cli.output.table(&table, "No webhooks. Add one: scaidrive webhook add URL")
 }
 
-fn describe_waiting(WebhookDetails { webhook, deferred, .. }: &WebhookDetails) -> String {
+fn describe_waiting(webhook: &Webhook) -> String {
     let mut parts: Vec<_> =
-        deferred.iter().map(|it| format!("{} {}", it.events, it.action)).collect();
+        webhook.deferred.iter().map(|it| format!("{} {}", it.events, it.action)).collect();
     if webhook.retrying > 0 {
         parts.push(format!("{} to retry", webhook.retrying));
     }

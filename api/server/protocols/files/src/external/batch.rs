@@ -8,8 +8,7 @@ use api_ops::files::{BatchFileWrite, BatchItem, FileDetails};
 use api_ops::links::DropZone;
 use api_ops::meta::command::BatchTarget;
 use api_types::v1::error::ErrorCode;
-use api_types::v1::links::{LinkBatchItem, LinkBatchResult};
-use api_types::v1::reason::{ItemResults, WithReason};
+use api_types::v1::links::{LinkBatchItem, LinkBatchResult, LinkBatchResults};
 use node_base::limits;
 
 use super::upload::{is_system_name, open, set_field};
@@ -28,7 +27,7 @@ pub(super) async fn upload(
     key: &str,
     idempotency_key: Option<&str>,
     mut form: Form,
-) -> Result<ItemResults<LinkBatchResult>, ApiError> {
+) -> Result<LinkBatchResults, ApiError> {
     let refuse = |error| visitor_error(state, error);
     let mut zone = Box::pin(open(state, visitor, key, idempotency_key)).await?;
     let items = Box::pin(read_items(state, &mut zone, &mut form)).await?;
@@ -58,7 +57,7 @@ pub(super) async fn upload(
         let outcome = if is_skipped(&item) { None } else { committed.next() };
         result(state, item.path, outcome)
     });
-    Ok(ItemResults::new(results.collect()))
+    Ok(LinkBatchResults { results: results.collect() })
 }
 
 /// Applies the fields before the part `items`, and returns its entries.
@@ -137,9 +136,9 @@ fn result(
     state: &FileState,
     path: String,
     outcome: Option<Result<(), OpError>>,
-) -> WithReason<LinkBatchResult> {
-    let is_received = matches!(outcome, Some(Ok(())));
+) -> LinkBatchResult {
+    let received = matches!(outcome, Some(Ok(())));
     let refused = outcome.and_then(Result::err);
-    let (error, reason) = refused.map(|error| visitor_error(state, error).into_item()).unzip();
-    WithReason::new(LinkBatchResult::new(path, is_received, error), reason)
+    let error = refused.map(|error| visitor_error(state, error).into_item());
+    LinkBatchResult { path, received, error }
 }

@@ -8,10 +8,9 @@ use api_http::limits::Cost;
 use api_http::response::Created;
 use api_http::routing::{Routes, route, routes};
 use api_types::v1::links::{
-    LinkBatchItem, LinkBatchResult, LinkContentQuery, LinkCredentials, LinkInfo, LinkItemList,
+    LinkBatchItem, LinkBatchResults, LinkContentQuery, LinkCredentials, LinkInfo, LinkItemList,
     LinkItemsQuery, LinkSession, LinkUploadForm, LinkUploadResult,
 };
-use api_types::v1::reason::ItemResults;
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
@@ -169,15 +168,14 @@ struct LinkBatchForm {
 /// first results and stores no file twice.
 #[route(post, path = "/external/{token}/upload/batch", tag = "links", security(()),
     request_body(content = LinkBatchForm, content_type = "multipart/form-data"),
-    responses((status = 200, description = "One result per file.",
-        body = api_types::v1::links::LinkBatchResults)))]
+    responses((status = 200, description = "One result per file.", body = LinkBatchResults)))]
 async fn upload_batch_to_link(
     State(state): State<FileState>,
     Path(token): Path<String>,
     visitor: Visitor,
     headers: HeaderMap,
     form: Form,
-) -> Result<Json<ItemResults<LinkBatchResult>>, ApiError> {
+) -> Result<Json<LinkBatchResults>, ApiError> {
     let upload = super::batch::upload(&state, &visitor, &token, idempotency_key(&headers)?, form);
     Ok(Json(Box::pin(upload).await?))
 }

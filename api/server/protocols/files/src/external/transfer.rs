@@ -92,7 +92,7 @@ async fn send_file(
     let response = response.inspect_err(|error| {
         visit.log(match error.code {
             ErrorCode::BudgetExceeded => "budget_exceeded",
-            ErrorCode::Unavailable => "failed",
+            ErrorCode::Unavailable | ErrorCode::KeyUnavailable => "failed",
             _ => "invalid",
         });
     })?;

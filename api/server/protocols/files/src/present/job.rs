@@ -4,7 +4,7 @@ use api_http::error::ApiError;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::job::{Job as JobRow, JobFailure, JobState};
 use api_types::v1::ItemType;
-use api_types::v1::error::ErrorCode;
+use api_types::v1::error::{ErrorCode, ItemError};
 use api_types::v1::jobs::{Job, JobError, JobProgress, JobResult, JobStatus};
 use node_base::JobId;
 
@@ -23,12 +23,13 @@ pub fn present(id: JobId, row: JobRow) -> Job {
         ItemId::Folder(id) => (ItemType::Folder, id.to_string()),
         ItemId::File(id) => (ItemType::File, id.to_string()),
     });
-    let error = row.failure.map(|failure| match failure {
-        JobFailure::Refused(refusal) => {
-            let body = ApiError::from(refusal).body("", None);
-            JobError { code: body.error.code, message: body.sentence() }
-        }
-        JobFailure::Error(message) => JobError { code: ErrorCode::Unavailable, message },
+    let error = row.failure.map(|failure| {
+        let error = match failure {
+            JobFailure::Refused(refusal) => ApiError::from(refusal),
+            JobFailure::Error(message) => ApiError::new(ErrorCode::Unavailable, message),
+        };
+        let ItemError { code, detail, reason, params } = error.into_item();
+        JobError { code, message: detail, reason, params }
     });
     Job {
         id: id.to_string(),

@@ -7,11 +7,11 @@ use api_search::{
     SearchError,
 };
 use api_types::Time;
-use api_types::v1::error::{ErrorCode, WAIT_DIMENSION};
+use api_types::v1::error::ErrorCode;
 use api_types::v1::files::File;
 use api_types::v1::search::{
-    ContextPage, ContextPassage, HighlightedResult, ProviderHealth, SearchFailure, SearchHealth,
-    SearchPage, SearchResult, SemanticPage, SemanticResult, WAIT_MS_MAX,
+    ContextPassage, HighlightedResult, ProviderHealth, SearchContext, SearchFailure, SearchHealth,
+    SearchResult, SearchResults, SemanticResult, SemanticResults, WAIT_MS_MAX,
 };
 use api_types::v1::{Item, ItemType};
 use maud::html;
@@ -20,7 +20,7 @@ use node_base::TenantId;
 use super::attribute::attributes;
 use super::item::{item_id, media_type, path};
 
-pub(crate) fn results(query: Query, found: ItemHits) -> SearchPage {
+pub(crate) fn results(query: Query, found: ItemHits) -> SearchResults {
     let highlighted = |mut hit: ItemHit| {
         let name = hit.name_highlight.as_ref().map(marked);
         let own = attributes(std::mem::take(&mut hit.found.attributes));
@@ -33,7 +33,7 @@ pub(crate) fn results(query: Query, found: ItemHits) -> SearchPage {
         highlighted.attributes = own;
         highlighted
     };
-    let mut page = SearchPage::default();
+    let mut page = SearchResults::default();
     page.has_more = query.offset + query.limit < found.total;
     page.query = query.text;
     page.results = found.hits.into_iter().map(highlighted).collect();
@@ -81,8 +81,8 @@ fn marked(Highlight { text, ranges, .. }: &Highlight) -> String {
     markup + &html! { (&text[end..]) }.0
 }
 
-pub(crate) fn passages(query: Query, found: PassageHits) -> SemanticPage {
-    let mut page = SemanticPage::default();
+pub(crate) fn passages(query: Query, found: PassageHits) -> SemanticResults {
+    let mut page = SemanticResults::default();
     page.query = query.text;
     page.semantic_results = found.passages.into_iter().map(passage).collect();
     page.pending = pending(found.pending_scans);
@@ -107,7 +107,7 @@ fn passage(hit: PassageHit) -> SemanticResult {
     }
 }
 
-pub(crate) fn context(context: Context) -> ContextPage {
+pub(crate) fn context(context: Context) -> SearchContext {
     let cite = |(hit, number): (PassageHit, u32)| {
         let path = path(&hit.found.path);
         let page = hit.page.map(|page| format!(", page {page}")).unwrap_or_default();
@@ -126,7 +126,7 @@ pub(crate) fn context(context: Context) -> ContextPage {
             score: hit.score,
         }
     };
-    let mut page = ContextPage::default();
+    let mut page = SearchContext::default();
     page.context = context.passages.into_iter().zip(1..).map(cite).collect();
     page.tokens = context.tokens;
     page.truncated = context.is_truncated;
@@ -245,7 +245,7 @@ pub fn search_error(error: SearchError) -> ApiError {
                 "The search index has not caught up within {millis} ms (items left: {items}). \
                  Retry, wait longer (at most {WAIT_MS_MAX} ms), or search without waiting."
             );
-            limit_error(ErrorCode::Unavailable, message, WAIT_DIMENSION, millis)
+            limit_error(ErrorCode::IndexBehind, message, "wait_ms", millis)
         }
         SearchError::UserWaits { limit } => too_many_waits(ErrorCode::RateLimited, "user", limit),
         SearchError::NodeWaits { limit } => too_many_waits(ErrorCode::Unavailable, "node", limit),

@@ -12,8 +12,7 @@ use api_ops::meta::outcome::{SyncResult, SyncStatus};
 use api_ops::meta::table::conflict::FileMetadata;
 use api_ops::meta::table::item::{ItemId, Parent};
 use api_types::v1::ItemType;
-use api_types::v1::reason::{ItemResults, WithReason};
-use api_types::v1::sync::{Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType};
+use api_types::v1::sync::{Applied, Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType};
 use axum::Json;
 use axum::extract::State;
 use http::HeaderMap;
@@ -26,8 +25,6 @@ use crate::present;
 use crate::present::conflict::strategy_row;
 use crate::state::FileState;
 
-type ChangeResult = WithReason<ApplyResult>;
-
 /// Apply a device's changes
 ///
 /// Changes are validated in order, and each gets its own result. The accepted ones are committed
@@ -35,14 +32,13 @@ type ChangeResult = WithReason<ApplyResult>;
 #[route(
     post, path = "/sync/apply", operation_id = "apply_changes", tag = "sync",
     request_body = Apply,
-    responses((status = 200, description = "One result per change.",
-        body = api_types::v1::sync::Applied)),
+    responses((status = 200, description = "One result per change.", body = Applied)),
 )]
 pub(super) async fn apply(
     State(state): State<FileState>,
     headers: HeaderMap,
     AuthenticatedJson(call, body): AuthenticatedJson<Batch, { BodyLimit::JsonList as usize }>,
-) -> Result<Json<ItemResults<ApplyResult>>, ApiError> {
+) -> Result<Json<Applied>, ApiError> {
     preconditions::refuse_in_batch(&headers)?;
     let share = id("body", "share_id", &body.share_id)?;
     let device = device("body", &body.device_id)?;
@@ -60,14 +56,14 @@ pub(super) async fn apply(
     let tenant = call.tenant();
     let mut applied = results.into_iter().map(|result| shown(&state.metrics, tenant, result));
     let in_order = malformed.into_iter().filter_map(|one| one.or_else(|| applied.next()));
-    Ok(Json(ItemResults::new(in_order.collect()).with_cursor(cursor)))
+    Ok(Json(Applied { results: in_order.collect(), cursor }))
 }
 
 /// Returns the well-formed changes and, for every entry in order, its rejection if it is malformed.
 fn split_malformed(
     root: Parent,
     entries: Entries,
-) -> Result<(Vec<SyncChange>, Vec<Option<ChangeResult>>), ApiError> {
+) -> Result<(Vec<SyncChange>, Vec<Option<ApplyResult>>), ApiError> {
     if entries.total > limits::BATCH_ITEMS_MAX {
         let message = format!("has more than {} entries", limits::BATCH_ITEMS_MAX);
         return Err(ApiError::invalid("body", &["changes"], message));
@@ -81,15 +77,14 @@ fn split_malformed(
                 malformed.push(None);
             }
             Err(error) => {
-                let (error, reason) = error.into_item();
                 let result = ApplyResult {
                     client_ref: named,
                     status: ApplyStatus::Rejected,
                     resource: None,
                     conflict: None,
-                    error: Some(error),
+                    error: Some(error.into_item()),
                 };
-                malformed.push(Some(WithReason::new(result, Some(reason))));
+                malformed.push(Some(result));
             }
         }
     }
@@ -162,7 +157,7 @@ fn parent(root: Parent, change: &ApplyChange) -> Result<SyncParent, ApiError> {
     }
 }
 
-fn shown(metrics: &Metrics, tenant: TenantId, result: SyncResult) -> ChangeResult {
+fn shown(metrics: &Metrics, tenant: TenantId, result: SyncResult) -> ApplyResult {
     let (status, view, conflict, error) = match result.status {
         SyncStatus::Applied(view) => (ApplyStatus::Applied, Some(view), None, None),
         SyncStatus::Conflict { conflict, row, view } => {
@@ -176,7 +171,5 @@ fn shown(metrics: &Metrics, tenant: TenantId, result: SyncResult) -> ChangeResul
         }
     };
     let resource = view.and_then(|view| present::item(tenant, &view));
-    let (error, reason) = error.unzip();
-    let result = ApplyResult { client_ref: result.client_ref, status, resource, conflict, error };
-    WithReason::new(result, reason)
+    ApplyResult { client_ref: result.client_ref, status, resource, conflict, error }
 }

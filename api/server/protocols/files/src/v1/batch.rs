@@ -16,10 +16,10 @@ use api_ops::meta::table::item::Parent;
 use api_types::v1::Item;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::File;
-use api_types::v1::reason::{ItemResults, WithReason};
 use api_types::v1::sync::{SnapshotFile, SnapshotItem};
 use api_types::v1::uploads::{
-    BatchItem, BatchResult, BatchStatus, FileBatchQuery, MinimalBatchResult, MinimalFile,
+    BatchItem, BatchResult, BatchResults, BatchStatus, FileBatchQuery, MinimalBatchResult,
+    MinimalBatchResults, MinimalFile,
 };
 use axum::Json;
 use axum::extract::State;
@@ -63,8 +63,7 @@ struct BatchForm {
         ("Prefer" = Option<String>, Header, description = "`return=minimal` shortens the results"),
     ),
     request_body(content = BatchForm, content_type = "multipart/form-data"),
-    responses((status = 200, description = "One result per file.",
-        body = api_types::v1::uploads::BatchResults)),
+    responses((status = 200, description = "One result per file.", body = BatchResults)),
 )]
 async fn create(
     State(state): State<FileState>,
@@ -114,23 +113,19 @@ async fn create(
     let mut results: Vec<_> =
         committed.into_iter().map(|row| result(&state, tenant, row)).collect();
     Ok(if prefers_minimal(&parts.headers) {
-        let results = results.into_iter().map(|(result, view)| {
-            result.map(|result| MinimalBatchResult {
-                file: view.as_ref().and_then(minimal_file),
-                ..MinimalBatchResult::from(result)
-            })
+        let results = results.into_iter().map(|(result, view)| MinimalBatchResult {
+            file: view.as_ref().and_then(minimal_file),
+            ..MinimalBatchResult::from(result)
         });
-        Json(ItemResults::new(results.collect())).into_response()
+        Json(MinimalBatchResults { results: results.collect() }).into_response()
     } else {
         let views = results.iter_mut().filter_map(|(_, view)| view.as_mut()).collect();
         state.ops.files(&call).add_attributes(views).await?;
-        let results = results.into_iter().map(|(result, view)| {
-            result.map(|result| BatchResult {
-                file: view.and_then(|view| full_file(tenant, &view)),
-                ..result
-            })
+        let results = results.into_iter().map(|(result, view)| BatchResult {
+            file: view.and_then(|view| full_file(tenant, &view)),
+            ..result
         });
-        Json(ItemResults::new(results.collect())).into_response()
+        Json(BatchResults { results: results.collect() }).into_response()
     })
 }
 
@@ -227,11 +222,7 @@ async fn write_part(
 }
 
 /// Returns a result without its `file`, and the view to make that from.
-fn result(
-    state: &FileState,
-    tenant: TenantId,
-    row: Row,
-) -> (WithReason<BatchResult>, Option<ItemView>) {
+fn result(state: &FileState, tenant: TenantId, row: Row) -> (BatchResult, Option<ItemView>) {
     let (status, view, conflict, error) = match row.status {
         RowStatus::Created(view) => (BatchStatus::Created, Some(view), None, None),
         RowStatus::Replaced(view) => (BatchStatus::Replaced, Some(view), None, None),
@@ -245,9 +236,8 @@ fn result(
             (BatchStatus::Rejected, None, None, Some(item_error(refusal)))
         }
     };
-    let (error, reason) = error.unzip();
     let result = BatchResult { client_ref: row.client_ref, status, file: None, conflict, error };
-    (WithReason::new(result, reason), view)
+    (result, view)
 }
 
 fn full_file(tenant: TenantId, view: &ItemView) -> Option<File> {

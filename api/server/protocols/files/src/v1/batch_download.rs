@@ -11,7 +11,6 @@ use api_types::Hash;
 use api_types::v1::download::{BatchDownload, BatchDownloadEntry};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::ManifestChunk;
-use api_types::v1::reason::WithReason;
 use axum::extract::State;
 use axum::response::Response;
 use futures_util::{StreamExt, TryStreamExt};
@@ -89,8 +88,7 @@ fn present(file: FileId, read: BatchRead, is_minimal: bool) -> BatchFile {
         }
         BatchRead::Failed(error) => failure = Some(ApiError::from(error)),
     }
-    let (error, reason) = failure.map(ApiError::into_item).unzip();
-    let entry = WithReason::new(BatchDownloadEntry { error, ..entry }, reason);
+    let entry = BatchDownloadEntry { error: failure.map(ApiError::into_item), ..entry };
     let mut line = Vec::with_capacity(ENTRY_BYTES);
     serde_json::to_writer(&mut line, &entry).expect("entries are plain data");
     line.push(b'\n');

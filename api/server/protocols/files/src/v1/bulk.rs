@@ -14,8 +14,7 @@ use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::bulk as rows;
 use api_ops::meta::table::item::{ItemId, Parent};
 use api_types::v1::bulk::{
-    BulkAction, BulkError, BulkItem, BulkOperation, BulkQuery, BulkRequest, BulkResult, BulkStatus,
-    OnConflict,
+    BulkAction, BulkItem, BulkOperation, BulkQuery, BulkRequest, BulkResult, BulkStatus, OnConflict,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -108,9 +107,8 @@ fn result(row: rows::BulkResult) -> BulkResult {
             done
         }
         rows::BulkStatus::Failed(refusal) => {
-            let (error, reason) = ApiError::from(refusal).into_item();
             let mut failed = with(BulkStatus::Failed);
-            failed.error = Some(BulkError::new(error.code, error.detail, reason));
+            failed.error = Some(ApiError::from(refusal).into_item());
             failed
         }
     }

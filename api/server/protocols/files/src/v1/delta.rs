@@ -10,8 +10,7 @@ use api_ops::files::BaseSegment;
 use api_types::v1::delta::{
     self, DeclareDelta, Delta, DeltaSegment, InvalidDelta, SIGNED_BLOCKS_MAX, SignaturesQuery,
 };
-use api_types::v1::reason::ItemResults;
-use api_types::v1::uploads::{ChunkResult, DeclaredChunks};
+use api_types::v1::uploads::{ChunkResults, DeclaredChunks};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
@@ -102,8 +101,7 @@ async fn signatures(
     post, path = "/uploads/{id}/delta", operation_id = "put_delta",
     tag = "uploads", params(("id" = String, Path)),
     request_body(content_type = "application/octet-stream", description = "The delta"),
-    responses((status = 200, description = "One result per chunk.",
-        body = api_types::v1::uploads::ChunkResults)),
+    responses((status = 200, description = "One result per chunk.", body = ChunkResults)),
 )]
 async fn put_delta(
     State(state): State<FileState>,
@@ -111,7 +109,7 @@ async fn put_delta(
     Path(text): Path<String>,
     headers: HeaderMap,
     body: Body,
-) -> Result<Json<ItemResults<ChunkResult>>, ApiError> {
+) -> Result<Json<ChunkResults>, ApiError> {
     let upload = upload_id(&text)?;
     check_session(&state, &call, &headers, upload, None).await?;
     let bytes = read_body(&headers, body, BodyLimit::Delta).await?;
@@ -126,5 +124,5 @@ async fn put_delta(
         batch.push(u64::from(index), Bytes::from(chunk)).await?;
     }
     let results = batch.finish().await?.into_iter().map(chunk_result).collect();
-    Ok(Json(ItemResults::new(results)))
+    Ok(Json(ChunkResults { results }))
 }

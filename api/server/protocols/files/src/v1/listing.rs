@@ -17,8 +17,8 @@ use api_types::v1::Item;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::{Children, ChildrenQuery, Order, ROOT, Sort};
 use api_types::v1::listing::{
-    ChildrenPage, ClientTimeQuery, CursorQuery, FolderSize, FolderSizes, FolderSizesQuery,
-    NaturalQuery, PathQuery,
+    ClientTimeQuery, CursorQuery, FolderSize, FolderSizes, FolderSizesQuery, NaturalQuery,
+    PathQuery,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -87,7 +87,7 @@ pub fn query_error(error: OpError) -> ApiError {
 #[route(
     get, path = "/folders/{id}/children", operation_id = "list_children", tag = "folders",
     params(("id" = String, Path), ChildrenQuery, CursorQuery, NaturalQuery, ClientTimeQuery),
-    responses((status = 200, description = "A page of files and folders.", body = ChildrenPage)),
+    responses((status = 200, description = "A page of files and folders.", body = Children)),
 )]
 pub async fn children(
     State(state): State<FileState>,
@@ -97,7 +97,7 @@ pub async fn children(
     Query(CursorQuery { cursor }): Query<CursorQuery>,
     Query(NaturalQuery { natural }): Query<NaturalQuery>,
     Query(ClientTimeQuery { client_time, .. }): Query<ClientTimeQuery>,
-) -> Result<Json<ChildrenPage>, ApiError> {
+) -> Result<Json<Children>, ApiError> {
     let folder = folder_ref(&call, &text, query.share_id.as_deref())?;
     let (offset, limit) = bounds(query.limit, query.offset, limits::CHILDREN_PAGE_MAX)?;
     let sort = match query.sort {
@@ -121,10 +121,11 @@ pub async fn children(
         items: page.items.iter().filter_map(|view| item(call.tenant(), view)).collect(),
         path: path(&page.path),
         total: page.total,
+        next_cursor: page.next_cursor,
     };
     add_vectorized_at(&**state.search, call.tenant(), &mut children.items).await?;
     add_senders(&state.ops, call.tenant(), &mut children.items).await?;
-    Ok(Json(ChildrenPage::new(children, page.next_cursor)))
+    Ok(Json(children))
 }
 
 /// Look up a file or folder by path

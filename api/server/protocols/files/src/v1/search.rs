@@ -10,8 +10,8 @@ use api_search::{Filter, PassageHit, QUERY_BYTES_MAX, Query as SearchQuery};
 use api_types::v1::console::OverrideQuery;
 use api_types::v1::folders::ROOT;
 use api_types::v1::search::{
-    ContextPage, ContextSearch, ItemSearch, QuerySyntax, SearchHealth, SearchPage, SemanticPage,
-    SemanticQuery, SemanticRequest,
+    ContextRequest, QuerySyntax, SearchContext, SearchHealth, SearchRequest, SearchResults,
+    SemanticQuery, SemanticRequest, SemanticResults,
 };
 use axum::Json;
 use axum::extract::State;
@@ -101,7 +101,7 @@ impl Input {
         Ok(Filter { share, folder, path, media_types, ..Filter::default() })
     }
 
-    fn search(self, call: &Call, request: ItemSearch) -> Result<SearchQuery, ApiError> {
+    fn search(self, call: &Call, request: SearchRequest) -> Result<SearchQuery, ApiError> {
         let within = (request.share_id, request.folder_id);
         let types = ("file_type", request.file_type.as_slice());
         let words = request.query.or(request.q).filter(|text| !text.trim().is_empty());
@@ -147,7 +147,7 @@ async fn run_keyword(
     state: &FileState,
     call: &Call,
     query: SearchQuery,
-) -> Result<SearchPage, ApiError> {
+) -> Result<SearchResults, ApiError> {
     let hits = state.search.keyword(call, query.clone()).await.map_err(search_error)?;
     let mut page = present::results(query, hits);
     page.semantic = None;
@@ -158,7 +158,7 @@ async fn run_semantic(
     state: &FileState,
     call: &Call,
     query: SearchQuery,
-) -> Result<SemanticPage, ApiError> {
+) -> Result<SemanticResults, ApiError> {
     let found = state.search.semantic(call, query.clone()).await.map_err(search_error)?;
     charge_passages(state, call, &found.passages).await?;
     Ok(present::passages(query, found))
@@ -167,8 +167,8 @@ async fn run_semantic(
 pub async fn keyword(
     state: &FileState,
     call: &Call,
-    request: ItemSearch,
-) -> Result<SearchPage, ApiError> {
+    request: SearchRequest,
+) -> Result<SearchResults, ApiError> {
     run_keyword(state, call, Input::BODY.search(call, request)?).await
 }
 
@@ -176,15 +176,15 @@ pub async fn semantic(
     state: &FileState,
     call: &Call,
     request: SemanticRequest,
-) -> Result<SemanticPage, ApiError> {
+) -> Result<SemanticResults, ApiError> {
     run_semantic(state, call, Input::BODY.semantic(call, request)?).await
 }
 
 pub(crate) async fn hybrid(
     state: &FileState,
     call: &Call,
-    request: ItemSearch,
-) -> Result<SearchPage, ApiError> {
+    request: SearchRequest,
+) -> Result<SearchResults, ApiError> {
     let alpha = request.alpha.unwrap_or(ALPHA_DEFAULT);
     if !(0.0..=1.0).contains(&alpha) {
         return Err(Input::BODY.invalid("alpha", "must be between 0 and 1"));
@@ -204,8 +204,8 @@ pub(crate) async fn hybrid(
 pub async fn context(
     state: &FileState,
     call: &Call,
-    request: ContextSearch,
-) -> Result<ContextPage, ApiError> {
+    request: ContextRequest,
+) -> Result<SearchContext, ApiError> {
     let (input, types) = (Input::BODY, ("file_types", request.file_types.as_slice()));
     let within = (request.share_id, request.folder_id);
     let tokens = request.max_tokens.unwrap_or(TOKENS_DEFAULT);
@@ -249,28 +249,28 @@ fn without_key(call: Call) -> Call {
 /// Responds with 409 if search is turned off on the node, and with 503 `INDEX_BEHIND` if a wait
 /// for the index times out.
 #[route(
-    get, path = "/search", operation_id = "search_keyword", tag = "search", params(ItemSearch),
-    responses((status = 200, description = "A page of results.", body = SearchPage)),
+    get, path = "/search", operation_id = "search_keyword", tag = "search", params(SearchRequest),
+    responses((status = 200, description = "A page of results.", body = SearchResults)),
 )]
 async fn get_keyword(
     State(state): State<FileState>,
     Authenticated(call): Authenticated,
     SearchParameters(request): SearchParameters,
-) -> Result<Json<SearchPage>, ApiError> {
+) -> Result<Json<SearchResults>, ApiError> {
     run_keyword(&state, &call, Input::QUERY.search(&call, request)?).await.map(Json)
 }
 
 /// Search by keyword, with a request body
 #[route(
     post, path = "/search", operation_id = "search_keyword_with_body", tag = "search",
-    params(OverrideQuery), request_body = ItemSearch,
-    responses((status = 200, description = "A page of results.", body = SearchPage)),
+    params(OverrideQuery), request_body = SearchRequest,
+    responses((status = 200, description = "A page of results.", body = SearchResults)),
 )]
 async fn post_keyword(
     State(state): State<FileState>,
     access: Result<Query<OverrideQuery>, ApiError>,
-    AuthenticatedJson(mut call, request): AuthenticatedJson<ItemSearch>,
-) -> Result<Json<SearchPage>, ApiError> {
+    AuthenticatedJson(mut call, request): AuthenticatedJson<SearchRequest>,
+) -> Result<Json<SearchResults>, ApiError> {
     if access?.0.admin_override == Some(false) {
         call.admin_override = AdminOverride::Off;
     }
@@ -284,13 +284,13 @@ async fn post_keyword(
 #[route(
     get, path = "/search/semantic", operation_id = "search_semantic", tag = "search",
     params(SemanticQuery),
-    responses((status = 200, description = "The closest passages.", body = SemanticPage)),
+    responses((status = 200, description = "The closest passages.", body = SemanticResults)),
 )]
 async fn get_semantic(
     State(state): State<FileState>,
     Authenticated(call): Authenticated,
     Query(request): Query<SemanticQuery>,
-) -> Result<Json<SemanticPage>, ApiError> {
+) -> Result<Json<SemanticResults>, ApiError> {
     let request = SemanticRequest {
         query: request.query,
         q: request.q,
@@ -311,12 +311,12 @@ async fn get_semantic(
 #[route(
     post, path = "/search/semantic", operation_id = "search_semantic_with_body", tag = "search",
     request_body = SemanticRequest,
-    responses((status = 200, description = "The closest passages.", body = SemanticPage)),
+    responses((status = 200, description = "The closest passages.", body = SemanticResults)),
 )]
 async fn post_semantic(
     State(state): State<FileState>,
     AuthenticatedJson(call, request): AuthenticatedJson<SemanticRequest>,
-) -> Result<Json<SemanticPage>, ApiError> {
+) -> Result<Json<SemanticResults>, ApiError> {
     semantic(&state, &without_key(call), request).await.map(Json)
 }
 
@@ -326,13 +326,13 @@ async fn post_semantic(
 /// budget fails, the results are those of keyword search and `semantic` is `false`.
 #[route(
     post, path = "/search/hybrid", operation_id = "search_hybrid", tag = "search",
-    request_body = ItemSearch,
-    responses((status = 200, description = "A page of results.", body = SearchPage)),
+    request_body = SearchRequest,
+    responses((status = 200, description = "A page of results.", body = SearchResults)),
 )]
 async fn post_hybrid(
     State(state): State<FileState>,
-    AuthenticatedJson(call, request): AuthenticatedJson<ItemSearch>,
-) -> Result<Json<SearchPage>, ApiError> {
+    AuthenticatedJson(call, request): AuthenticatedJson<SearchRequest>,
+) -> Result<Json<SearchResults>, ApiError> {
     hybrid(&state, &without_key(call), request).await.map(Json)
 }
 
@@ -342,13 +342,13 @@ async fn post_hybrid(
 /// semantic search, passages are selected by keyword.
 #[route(
     post, path = "/search/context", operation_id = "search_context", tag = "search",
-    request_body = ContextSearch,
-    responses((status = 200, description = "The passages.", body = ContextPage)),
+    request_body = ContextRequest,
+    responses((status = 200, description = "The passages.", body = SearchContext)),
 )]
 async fn post_context(
     State(state): State<FileState>,
-    AuthenticatedJson(call, request): AuthenticatedJson<ContextSearch>,
-) -> Result<Json<ContextPage>, ApiError> {
+    AuthenticatedJson(call, request): AuthenticatedJson<ContextRequest>,
+) -> Result<Json<SearchContext>, ApiError> {
     context(&state, &without_key(call), request).await.map(Json)
 }
 

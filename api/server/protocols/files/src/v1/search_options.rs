@@ -9,7 +9,7 @@ use api_search::{Condition, Predicate, Scalar, Wait};
 use api_types::v1::attribute::{AttributeValue, AttributesQuery};
 use api_types::v1::error::{Detail, Loc};
 use api_types::v1::search::{
-    AttributeCondition, AttributeOperator, ConditionValue, ItemSearch, WAIT_MS_MAX,
+    AttributeCondition, AttributeOperator, ConditionValue, SearchRequest, WAIT_MS_MAX,
 };
 use axum::extract::FromRequestParts;
 use http::request::Parts;
@@ -21,7 +21,7 @@ const VALUES_MAX: usize = 100;
 const WAIT_MS_DEFAULT: u32 = 10_000;
 
 /// A keyword search in a query string, where `attributes` is JSON.
-pub(super) struct SearchParameters(pub(super) ItemSearch);
+pub(super) struct SearchParameters(pub(super) SearchRequest);
 
 impl<S: Sync> FromRequestParts<S> for SearchParameters {
     type Rejection = ApiError;
@@ -33,7 +33,8 @@ impl<S: Sync> FromRequestParts<S> for SearchParameters {
         let mut rest = http::Request::new(()).into_parts().0;
         rest.extensions = parts.extensions.clone();
         rest.uri = format!("/?{}", others.join("&")).parse().unwrap_or_default();
-        let Query(mut request) = Query::<ItemSearch>::from_request_parts(&mut rest, state).await?;
+        let Query(mut request) =
+            Query::<SearchRequest>::from_request_parts(&mut rest, state).await?;
         request.attributes = parse_conditions(attributes.as_deref())?;
         Ok(Self(request))
     }

@@ -17,9 +17,8 @@ use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::upload::UploadState as State;
 use api_ops::{BatchedChunk, Call, ChunkBatch, ChunkOutcome, ChunkPayload, OpError};
 use api_types::v1::error::{ErrorCode, ItemError};
-use api_types::v1::reason::{ItemResults, Reason, WithReason};
 use api_types::v1::uploads::{
-    BatchFrame, ChunkResult, ChunkStatus, CompleteUploadWithAttributes, CompletedUpload,
+    BatchFrame, ChunkResult, ChunkResults, ChunkStatus, CompleteUpload, CompletedUpload,
     CreateUpload, DeclareChunks, DeclaredChunks, ReceivedChunk, Upload, UploadState, UploadStatus,
 };
 use api_types::{Hash, Time};
@@ -253,8 +252,7 @@ async fn put_chunk(
     post, path = "/uploads/{id}/chunks/batch", operation_id = "put_chunk_batch",
     tag = "uploads", params(("id" = String, Path)),
     request_body(content_type = "application/octet-stream", description = "Framed chunks"),
-    responses((status = 200, description = "One result per chunk.",
-        body = api_types::v1::uploads::ChunkResults)),
+    responses((status = 200, description = "One result per chunk.", body = ChunkResults)),
 )]
 async fn put_batch(
     Shared(state): Shared<FileState>,
@@ -262,14 +260,14 @@ async fn put_batch(
     Path(text): Path<String>,
     headers: HeaderMap,
     body: Body,
-) -> Result<Json<ItemResults<ChunkResult>>, ApiError> {
+) -> Result<Json<ChunkResults>, ApiError> {
     let upload = upload_id(&text)?;
     check_session(&state, &call, &headers, upload, None).await?;
     let mut batch = state.ops.files(&call).put_chunks(upload).await?;
     // Body limit: Batch
     read_frames(Frames::within(&state.buffers), body.into_data_stream(), &mut batch).await?;
     let results = batch.finish().await?.into_iter().map(chunk_result).collect();
-    Ok(Json(ItemResults::new(results)))
+    Ok(Json(ChunkResults { results }))
 }
 
 /// Pushes each frame of the body into the batch.
@@ -364,17 +362,16 @@ impl<'a> Frames<'a> {
     }
 }
 
-pub(super) fn chunk_result(chunk: BatchedChunk) -> WithReason<ChunkResult> {
+pub(super) fn chunk_result(chunk: BatchedChunk) -> ChunkResult {
     let (status, error) = match chunk.outcome {
         ChunkOutcome::Stored => (ChunkStatus::Stored, None),
         ChunkOutcome::Known => (ChunkStatus::Known, None),
         ChunkOutcome::Rejected(refusal) => (ChunkStatus::Rejected, Some(item_error(refusal))),
     };
-    let (error, reason) = error.unzip();
-    WithReason::new(ChunkResult { index: chunk.index, status, error }, reason)
+    ChunkResult { index: chunk.index, status, error }
 }
 
-pub(super) fn item_error(refusal: Refusal) -> (ItemError, Reason) {
+pub(super) fn item_error(refusal: Refusal) -> ItemError {
     ApiError::from(refusal).into_item()
 }
 
@@ -384,7 +381,7 @@ pub(super) fn item_error(refusal: Refusal) -> (ItemError, Reason) {
 #[route(
     post, path = "/uploads/{id}/complete", operation_id = "complete_upload",
     tag = "uploads", params(("id" = String, Path)),
-    request_body(content = Option<CompleteUploadWithAttributes>),
+    request_body(content = Option<CompleteUpload>),
     responses((status = 200, description = "The uploaded file.", body = CompletedUpload)),
 )]
 async fn complete(
@@ -396,11 +393,8 @@ async fn complete(
 ) -> Result<Response, ApiError> {
     let upload = upload_id(&text)?;
     let bytes = read_body(&parts.headers, body, BodyLimit::Json).await?;
-    let request: CompleteUploadWithAttributes = if bytes.is_empty() {
-        CompleteUploadWithAttributes::default()
-    } else {
-        parse_body(&parts, &bytes)?
-    };
+    let request: CompleteUpload =
+        if bytes.is_empty() { CompleteUpload::default() } else { parse_body(&parts, &bytes)? };
     let stated =
         serde_json::from_slice::<StatedBase>(&bytes).ok().and_then(|it| it.base_version_id);
     let stated = stated.map(|text| id("body", "base_version_id", &text)).transpose()?;

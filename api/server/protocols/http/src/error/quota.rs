@@ -2,10 +2,14 @@
 
 use api_ops::Shortfall;
 use api_ops::meta::outcome::{QuotaLevel, QuotaUsage};
-use api_types::v1::error::{ASK_QUOTA_OWNER, ErrorCode};
+use api_types::v1::error::ErrorCode;
 use api_types::v1::reason::{self, Reason};
 
 use super::{ApiError, level, size};
+
+/// Ends the message if another user has to make room.
+pub(super) const ASK_QUOTA_OWNER: &str =
+    "Ask them to free space, or an administrator to raise the quota.";
 
 pub(super) fn exceeded(at: QuotaLevel, filled: Option<QuotaUsage>) -> ApiError {
     quota_error(at, filled, None, filled.is_none_or(|it| it.used_bytes > 0))

@@ -5,7 +5,6 @@ use api_ops::meta::Refusal;
 use api_ops::meta::outcome::{Expired, Invalid, ResourceKind};
 use api_ops::meta::table::guest::GuestRefusal;
 use api_types::v1::reason::{self, Reason};
-use serde_json::{Map, Value, json};
 
 /// Missing resources, quotas and links get their reasons together with their messages.
 pub(super) fn of_refusal(refusal: &Refusal) -> Reason {
@@ -77,28 +76,11 @@ pub(super) const fn resource(noun: ResourceKind) -> Option<&'static str> {
     }
 }
 
-/// Adds `reason` and `params` to the error schemas of an OpenAPI document.
-pub fn document_reasons(schemas: &mut Map<String, Value>) {
-    for name in ["ErrorInfo", "ItemError", "JobError"] {
-        let Some(schema) = schemas.get_mut(name) else { continue };
-        schema["properties"]["reason"] = json!({
-            "type": "string",
-            "description": "The cause, such as `file_locked`. For an unknown one, use `code`.",
-        });
-        schema["properties"]["params"] = json!({
-            "type": "object",
-            "additionalProperties": true,
-            "description": "The values that belong to `reason`. Any of them may be absent.",
-        });
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use api_ops::meta::Refusal;
     use api_ops::meta::outcome::{QuotaLevel, QuotaUsage};
     use api_types::v1::error::{ErrorBody, ErrorCode};
-    use api_types::v1::reason::{ItemResults, WithReason};
     use api_types::v1::uploads::{ChunkResult, ChunkResults, ChunkStatus};
     use serde_json::{Value, json};
 
@@ -114,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn responses_and_batch_items_have_reasons_and_fit_the_released_types() {
+    fn responses_and_batch_items_have_reasons() {
         let quota =
             json!({"level": "share", "trash_helps": true, "free_bytes": 3, "limit_bytes": 10});
         let too_large = Refusal::FileTooLarge { limit: 5 };
@@ -124,15 +106,23 @@ mod tests {
             (Refusal::RestrictionAboveMirror.into(), "permissions_mirrored", Value::Null),
             (Refusal::Cycle.into(), "unspecified", Value::Null),
         ] {
-            let (body, (error, reason)) = (response(&error), error.into_item());
+            let (body, error) = (response(&error), error.into_item());
             let item = ChunkResult { index: 0, status: ChunkStatus::Rejected, error: Some(error) };
-            let batch = json!(ItemResults::new(vec![WithReason::new(item.clone(), Some(reason))]));
+            let batch = json!(ChunkResults { results: vec![item.clone()] });
             for error in [&body["error"], &batch["results"][0]["error"]] {
                 assert_eq!((&error["reason"], &error["params"]), (&json!(name), &params));
             }
             assert_eq!(serde_json::from_value::<ErrorBody>(body).unwrap().error.request_id, "r");
             assert_eq!(serde_json::from_value::<ChunkResults>(batch).unwrap().results, [item]);
         }
+    }
+
+    #[test]
+    fn a_lock_has_its_documented_codes_in_a_response_and_in_a_batch() {
+        let until = node_base::Timestamp::from_millis(0);
+        let error = ApiError::from(Refusal::FileLocked { holder: None, until });
+        assert_eq!(response(&error)["error"]["code"], "LOCKED");
+        assert_eq!(error.into_item().code, ErrorCode::AlreadyRunning);
     }
 
     #[test]

@@ -171,7 +171,7 @@ pub(super) async fn receive(visit: Visit, form: Form) -> Result<Response, ApiErr
     let upload = external::upload(&visit.state, &visit.visitor, &visit.key, FormSource::Page, form);
     let (received, skipped) = match upload.await {
         Ok(received) => (received.files, received.skipped),
-        Err(error) if error.lacks_key => return Err(error),
+        Err(error) if error.code == ErrorCode::KeyUnavailable => return Err(error),
         Err(error) => {
             let info = visit.info().await?;
             if let Some(challenge) = info.next {

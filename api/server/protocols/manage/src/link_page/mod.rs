@@ -252,7 +252,9 @@ pub(crate) fn error_page(status: StatusCode, error: &ApiError) -> Response {
         ErrorCode::LinkNotAllowed | ErrorCode::PermissionDenied => {
             (Icon::Lock, tr("You do not have access"))
         }
-        ErrorCode::RateLimited | ErrorCode::Unavailable => (Icon::Clock, tr("Try again later")),
+        ErrorCode::RateLimited | ErrorCode::Unavailable | ErrorCode::KeyUnavailable => {
+            (Icon::Clock, tr("Try again later"))
+        }
         _ => (Icon::Alert, tr("The request failed")),
     };
     let content = html! { .badge.warning { (icon) } h1 { (heading) } p { (text) } };

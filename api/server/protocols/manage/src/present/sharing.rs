@@ -7,15 +7,15 @@ use api_ops::meta::table::sharing::LimitedRole;
 use api_types::Time;
 use api_types::v1::sharing::{
     AccessGrant, AccessRequest, EffectiveGrant, GrantedRecipient, InnerGrant, LimitedRoleName,
-    OutsideAccess, SharingDetails, SharingManager,
+    OutsideAccess, Sharing, SharingManager,
 };
 
 use super::people::principal_id;
 use super::permission::{permissions, target, trustee};
 use super::share::{member_type, role};
 
-pub fn sharing((view, effect): (rows::Sharing, rows::SharingEffect)) -> SharingDetails {
-    let mut shown = SharingDetails::default();
+pub fn sharing((view, effect): (rows::Sharing, rows::SharingEffect)) -> Sharing {
+    let mut shown = Sharing::default();
     shown.share_id = view.share.to_string();
     shown.name = view.name;
     shown.grantable_roles = view.roles.into_iter().map(role).collect();

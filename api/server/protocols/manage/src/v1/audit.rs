@@ -12,7 +12,7 @@ use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::audit::Configure;
 use api_ops::meta::query::audit_log::EventFilter;
 use api_ops::{Call, OpError};
-use api_types::v1::actors::AttributedEventList;
+use api_types::v1::actors::EventList;
 use api_types::v1::audit::EventsQuery;
 use api_types::v1::audit_trail::{
     AuditExportQuery, AuditSettings, AuditVerification, AuditVerifyQuery, PatchAuditSettings,
@@ -46,7 +46,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
 #[route(get, path = "/enterprise/audit/events", tag = "audit",
     params(EventsQuery, AuditExportQuery),
     responses((status = 200, description = "A page of events, or the export.", content(
-        (AttributedEventList = "application/json"),
+        (EventList = "application/json"),
         (String = "application/x-ndjson"),
         (String = "text/csv")))))]
 async fn list_audit_events(
@@ -81,7 +81,7 @@ async fn list_audit_events(
     let page = Box::pin(state.ops.audit().audit_events(&call, filter, page)).await?;
     let events = page.items.into_iter();
     let events = events.map(|(number, row)| present::audit::event(tenant, number, row));
-    let list = AttributedEventList { events: events.collect(), total: page.total };
+    let list = EventList { events: events.collect(), total: page.total };
     Ok((warning, Json(list)).into_response())
 }
 

@@ -17,9 +17,8 @@ use api_ops::meta::table::comment::{MENTIONS_MAX, RATE_WINDOW, TEXT_BYTES_MAX, W
 use api_ops::{Call, OpError};
 use api_types::Time;
 use api_types::v1::comments::{
-    Comment, CommentUser, CommentsQuery, CreateComment, DiscussionPage, ErasedComments,
-    MentionQuery, MentionSuggestion, MentionSuggestions, ThreadsQuery, UpdateComment,
-    WrittenComment,
+    Comment, CommentList, CommentUser, CommentsQuery, CreateComment, ErasedComments, MentionQuery,
+    MentionSuggestion, MentionSuggestions, ThreadsQuery, UpdateComment, WrittenComment,
 };
 use api_types::v1::error::ErrorCode;
 use axum::Json;
@@ -47,7 +46,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
 /// comments change, or after that many seconds. A poll is refused with 429 if the user has too many
 /// waiting connections, or with 503 if the node has.
 #[route(get, path = "/files/{id}/comments", tag = "comments", params(CommentsQuery, ThreadsQuery),
-    responses((status = 200, description = "A page of comments.", body = DiscussionPage)))]
+    responses((status = 200, description = "A page of comments.", body = CommentList)))]
 async fn list_comments(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -82,7 +81,7 @@ async fn list_comments(
         comment::select_page(tables, viewer, file, range, selection)
     });
     let page = page.await?;
-    let mut list = DiscussionPage::default();
+    let mut list = CommentList::default();
     list.comments =
         page.comments.into_iter().map(|(view, text)| present(file, view, text)).collect();
     list.thread_start = page.thread_start.map(|(view, text)| present(file, view, text));

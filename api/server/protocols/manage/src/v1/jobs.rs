@@ -7,9 +7,8 @@ use api_http::routing::{Routes, route, routes};
 use api_identity::caller::Authenticated;
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::job::{JobFilter, JobScope as Scope};
-use api_ops::meta::table::job::{JobFailure, JobState};
+use api_ops::meta::table::job::JobState;
 use api_types::v1::jobs::{Job, JobList, JobScope, JobStatus, JobsQuery};
-use api_types::v1::reason::{Reason, WithReason};
 use axum::Json;
 use axum::extract::{Path, State};
 use node_base::limits;
@@ -68,14 +67,9 @@ async fn get(
     State(api): State<ApiState>,
     Authenticated(call): Authenticated,
     Path(text): Path<String>,
-) -> Result<Json<WithReason<Job>>, ApiError> {
+) -> Result<Json<Job>, ApiError> {
     let id = path_id(&text, ResourceKind::Job)?;
-    let row = api.ops.jobs().job(&call, id).await?;
-    let reason = row.failure.clone().map(|failure| match failure {
-        JobFailure::Refused(refusal) => *ApiError::from(refusal).reason,
-        JobFailure::Error(_) => Reason::default(),
-    });
-    Ok(Json(WithReason::new(present(id, row), reason)))
+    Ok(Json(present(id, api.ops.jobs().job(&call, id).await?)))
 }
 
 /// Cancel a job

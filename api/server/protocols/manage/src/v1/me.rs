@@ -19,8 +19,7 @@ use api_types::Time;
 use api_types::v1::shares::RoleName;
 use api_types::v1::users::{
     Favorite, FavoriteList, FavoriteRequest, Me, MyGroup, MyInvitation, MyInvitations, MyQuota,
-    MyShare, MyShareDetails, MyShareList, MyStats, RecentQuery, ShareStats, TokenLimit,
-    UnreadableUsage,
+    MyShare, MyShares, MyStats, RecentQuery, ShareStats, TokenLimit, UnreadableUsage,
 };
 use api_types::v1::{Item, ItemList, PageQuery};
 use axum::Json;
@@ -109,26 +108,23 @@ fn token_limit(tables: &dyn Reader, viewer: &Viewer) -> Result<Option<TokenLimit
 /// Returns the shares of which the caller is a member, directly or through a group, and those whose
 /// root an ACL entry lets the caller read.
 #[route(get, path = "/users/me/shares", tag = "users", params(PageQuery),
-    responses((status = 200, description = "A page of shares.", body = MyShareList)))]
+    responses((status = 200, description = "A page of shares.", body = MyShares)))]
 async fn list_my_shares(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(query): Query<PageQuery>,
-) -> Result<Json<MyShareList>, ApiError> {
+) -> Result<Json<MyShares>, ApiError> {
     let bounds = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let views =
         state.ops.query(&call, |tables, viewer| Ok(share::memberships(tables, viewer)?)).await?;
     let (views, total) = part(views, bounds);
-    let mut list = MyShareList::default();
-    list.shares = views.into_iter().map(my_share).collect();
-    list.total = total;
-    Ok(Json(list))
+    Ok(Json(MyShares { shares: views.into_iter().map(my_share).collect(), total }))
 }
 
-fn my_share(view: share::ShareView) -> MyShareDetails {
+fn my_share(view: share::ShareView) -> MyShare {
     let contributes = (node_base::Role::Contributor.permissions() & !view.mask).is_empty();
     let unnamed = if contributes { RoleName::Contributor } else { RoleName::Reader };
-    let share = MyShare {
+    MyShare {
         id: view.id.to_string(),
         share_type: present::share::share_type(view.share.kind),
         role: view.role.map_or(unnamed, present::share::role),
@@ -138,8 +134,8 @@ fn my_share(view: share::ShareView) -> MyShareDetails {
         created_at: Time(view.share.created_at),
         no_access: view.mask.is_empty(),
         name: view.share.name,
-    };
-    MyShareDetails::new(share, view.limited_role.map(present::sharing::limited_role))
+        limited_role: view.limited_role.map(present::sharing::limited_role),
+    }
 }
 
 fn item_list(tenant: TenantId, views: &[ItemView], total: u64) -> ItemList {

@@ -14,7 +14,7 @@ use api_ops::meta::query::notice::{self, NoticeFilter};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
 use api_types::v1::notices::{
-    DetailedNoticeList, FollowList, MarkNoticesRead, NoticePreferences, NoticesQuery,
+    FollowList, MarkNoticesRead, NoticeList, NoticePreferences, NoticesQuery,
     PatchNoticePreferences,
 };
 use axum::Json;
@@ -40,12 +40,12 @@ pub(crate) fn routes() -> Routes<ApiState> {
 /// Returns shares, requests for access, mentions, replies and digests, newest first. A notice is
 /// left out while the caller cannot read what it is about.
 #[route(get, path = "/users/me/notices", tag = "users", params(NoticesQuery),
-    responses((status = 200, description = "A page of the inbox.", body = DetailedNoticeList)))]
+    responses((status = 200, description = "A page of the inbox.", body = NoticeList)))]
 async fn list_notices(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(query): Query<NoticesQuery>,
-) -> Result<Json<DetailedNoticeList>, ApiError> {
+) -> Result<Json<NoticeList>, ApiError> {
     let (_, limit) = bounds(query.limit, None, PAGE_MAX)?;
     let NoticesQuery { after, before, unread: only_unread, .. } = query;
     let filter = NoticeFilter { after, before, only_unread, limit: limit as usize };
@@ -53,7 +53,7 @@ async fn list_notices(
         Ok((notice::page(tables, viewer, filter)?, notice::unread(tables, viewer)?))
     });
     let (page, unread) = read.await?;
-    let mut list = DetailedNoticeList::default();
+    let mut list = NoticeList::default();
     list.next_before = page.notices.last().filter(|_| page.has_more).map(|last| last.number);
     list.notices = page.notices.into_iter().map(present::notice).collect();
     list.unread_count = unread.count;

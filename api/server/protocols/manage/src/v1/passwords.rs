@@ -16,7 +16,7 @@ use api_ops::meta::{Refusal, Scope, command, query};
 use api_ops::{Call, OpError};
 use api_types::v1::directory_sync::PasswordStatus;
 use api_types::v1::error::ErrorCode;
-use api_types::v1::second_factor::{ChangePasswordWithCode, SecondFactorProof};
+use api_types::v1::second_factor::{ChangePassword, SecondFactorProof};
 use api_types::v1::session::{GeneratedPassword, ResetPassword};
 use axum::Json;
 use axum::extract::{Path, State};
@@ -69,14 +69,14 @@ async fn get_password_status(
 /// Ends the user's access, refresh and editor tokens, so other browsers and devices must sign in
 /// again. App passwords stay valid, and the browser session that makes the request stays signed in.
 #[route(post, path = "/users/me/password", tag = "sign-in",
-    request_body = ChangePasswordWithCode,
+    request_body = ChangePassword,
     responses((status = 204, description = "The password was changed.")))]
 async fn change_password(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Client(client): Client,
     headers: HeaderMap,
-    JsonBody(change): JsonBody<ChangePasswordWithCode>,
+    JsonBody(change): JsonBody<ChangePassword>,
 ) -> Result<Response, ApiError> {
     let issuer = built_in_issuer(&state)?;
     if uses_directory(&state, &call).await? {

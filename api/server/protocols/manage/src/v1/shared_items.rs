@@ -12,9 +12,9 @@ use api_ops::meta::query::dav::SharedItemView;
 use api_ops::meta::table::item::ItemId;
 use api_types::Time;
 use api_types::v1::PageQuery;
-use api_types::v1::shared_items::{SharedItem, SharedItemName, SharedItemPage};
+use api_types::v1::shared_items::{SharedItem, SharedItemList, SharedItemName};
 use api_types::v1::shares::NamePolicyName;
-use api_types::v1::versions::TrashPage;
+use api_types::v1::versions::TrashList;
 use axum::Json;
 use axum::extract::{Path, State};
 use node_base::{Name, NamePolicy, TenantId, limits};
@@ -49,18 +49,18 @@ fn shared_item(tenant: TenantId, shared: SharedItemView) -> Option<SharedItem> {
 /// Returns the topmost items that the caller can read inside folders or shares that the caller
 /// cannot read. An administrator's override does not count.
 #[route(get, path = "/users/me/shared-items", tag = "users", params(PageQuery),
-    responses((status = 200, description = "A page of items.", body = SharedItemPage)))]
+    responses((status = 200, description = "A page of items.", body = SharedItemList)))]
 pub(super) async fn list_my_shared_items(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(query): Query<PageQuery>,
-) -> Result<Json<SharedItemPage>, ApiError> {
+) -> Result<Json<SharedItemList>, ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let page = state.ops.files(&call).list_shared_items(offset, limit).await?;
     let renamed = page.items.iter().filter(|it| it.is_renamed);
     let own_names = renamed.map(|it| it.mount_name.clone()).collect();
     let items = page.items.into_iter().filter_map(|it| shared_item(call.tenant(), it)).collect();
-    Ok(Json(SharedItemPage::new(items, page.total, own_names)))
+    Ok(Json(SharedItemList::new(items, page.total, own_names)))
 }
 
 /// Name a shared item
@@ -90,14 +90,14 @@ async fn rename_my_shared_item(
 /// Lists the deleted items that the caller can read in shares whose root the caller cannot read,
 /// most recent first. The contents of a deleted folder are not listed.
 #[route(get, path = "/users/me/shared-items/trash", tag = "trash", params(PageQuery),
-    responses((status = 200, description = "A page of deleted items.", body = TrashPage)))]
+    responses((status = 200, description = "A page of deleted items.", body = TrashList)))]
 async fn list_my_shared_trash(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(query): Query<PageQuery>,
-) -> Result<Json<TrashPage>, ApiError> {
+) -> Result<Json<TrashList>, ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let page = state.ops.files(&call).list_shared_trash(offset, limit).await?;
     let items = page.items.iter().filter_map(|it| super::trash::entry(call.tenant(), it)).collect();
-    Ok(Json(TrashPage::new(items, page.total)))
+    Ok(Json(TrashList { items, total: page.total }))
 }

@@ -19,7 +19,7 @@ use api_types::v1::console::{ShareSearchQuery, ShareSort};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::Order;
 use api_types::v1::shares::{
-    AddMember, FoundGroup, FoundUser, Member, MemberList, MemberType, NewShare, PatchMember,
+    AddMember, CreateShare, FoundGroup, FoundUser, Member, MemberList, MemberType, PatchMember,
     PatchShare, PatchShareSettings, Principals, PrincipalsQuery, Share, ShareList, ShareType,
     SharesQuery,
 };
@@ -126,11 +126,11 @@ fn change(patch: PatchShareSettings) -> Result<ShareSettingsChange, ApiError> {
 }
 
 /// Create a share
-#[route(post, path = "/shares", tag = "shares", request_body = NewShare,
+#[route(post, path = "/shares", tag = "shares", request_body = CreateShare,
     responses((status = 201, description = "The new share.", body = Share)))]
 async fn create_share(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, new): AuthenticatedJson<NewShare>,
+    AuthenticatedJson(call, new): AuthenticatedJson<CreateShare>,
 ) -> Result<CreatedAs<Tagged<Json<Share>>>, ApiError> {
     let share_type = new.share_type.unwrap_or(ShareType::Project);
     let owner = new.owner_id.map(|owner| principal("body", "owner_id", &owner)).transpose()?;

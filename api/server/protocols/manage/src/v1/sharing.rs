@@ -18,9 +18,9 @@ use api_types::v1::PageQuery;
 use api_types::v1::console::OverrideQuery;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::sharing::{
-    AccessRequestList, ApproveAccessRequest, CreateAccessRequest, CreatedGrants, GrantRecipient,
-    GrantUpdate, GrantsRequest, InnerGrantList, InnerGrantsQuery, SharingDetails, SharingMark,
-    SharingMarkList, SharingMarksRequest, SharingSettings,
+    AccessRequestList, ApproveAccessRequest, CreateAccessRequest, CreateGrants, CreatedGrants,
+    GrantRecipient, InnerGrantList, InnerGrantsQuery, PatchGrant, Sharing, SharingMark,
+    SharingMarks, SharingMarksRequest, SharingSettings,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -60,14 +60,13 @@ fn principal(id: &str) -> Option<Principal> {
 /// the grants that they gave and, as a member, the share's members. Guests are refused.
 #[route(get, path = "/sharing/{resource_type}/{resource_id}", tag = "permissions",
     params(OverrideQuery),
-    responses((status = 200, description = "The grants and open requests.",
-        body = SharingDetails)))]
+    responses((status = 200, description = "The grants and open requests.", body = Sharing)))]
 async fn get_sharing(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
     Authenticated(mut call): Authenticated,
     Query(access): Query<OverrideQuery>,
-) -> Result<Json<SharingDetails>, ApiError> {
+) -> Result<Json<Sharing>, ApiError> {
     if access.admin_override == Some(false) {
         call.admin_override = AdminOverride::Off;
     }
@@ -190,12 +189,12 @@ async fn history_to_set(
 /// date unless the request has one. Requires `MANAGE_PERMISSIONS`, or `SHARE` in a share whose
 /// contributors can share.
 #[route(post, path = "/sharing/{resource_type}/{resource_id}/grants", tag = "permissions",
-    request_body = GrantsRequest,
+    request_body = CreateGrants,
     responses((status = 200, description = "The recipients.", body = CreatedGrants)))]
 async fn create_grants(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    AuthenticatedJson(mut call, new): AuthenticatedJson<GrantsRequest>,
+    AuthenticatedJson(mut call, new): AuthenticatedJson<CreateGrants>,
 ) -> Result<Json<CreatedGrants>, ApiError> {
     let (target, recipients) = (target_in_path(&kind, &id)?, recipients(new.recipients)?);
     let warnings = check_content(&state, &call, target, &recipients).await?;
@@ -240,12 +239,12 @@ async fn create_grants(
 
 /// Change the role, end date or history setting of a grant
 #[route(patch, path = "/sharing/{resource_type}/{resource_id}/grants/{principal_id}",
-    tag = "permissions", request_body = GrantUpdate,
+    tag = "permissions", request_body = PatchGrant,
     responses((status = 204, description = "The grant was changed.")))]
 async fn update_grant(
     State(state): State<ApiState>,
     Path((kind, id, principal_id)): Path<(String, String, String)>,
-    AuthenticatedJson(mut call, patch): AuthenticatedJson<GrantUpdate>,
+    AuthenticatedJson(mut call, patch): AuthenticatedJson<PatchGrant>,
 ) -> Result<Done, ApiError> {
     let target = target_in_path(&kind, &id)?;
     let principal =
@@ -396,12 +395,12 @@ async fn list_access_requests(
 #[route(post, path = "/sharing-marks", tag = "permissions",
     request_body = SharingMarksRequest,
     responses((status = 200, description = "The items that are shared.",
-        body = SharingMarkList)))]
+        body = SharingMarks)))]
 async fn get_sharing_marks(
     State(state): State<ApiState>,
     Authenticated(mut call): Authenticated,
     JsonBody(request): JsonBody<SharingMarksRequest>,
-) -> Result<Json<SharingMarkList>, ApiError> {
+) -> Result<Json<SharingMarks>, ApiError> {
     if request.ids.len() > MARKS_MAX {
         let message = format!("must have at most {MARKS_MAX} ids");
         return Err(ApiError::invalid("body", &["ids"], message));
@@ -425,7 +424,7 @@ async fn get_sharing_marks(
         has_guests: marks.guests,
         has_links: marks.links,
     });
-    let mut list = SharingMarkList::default();
+    let mut list = SharingMarks::default();
     list.marks = marks.collect();
     list.has_scan_states = has_scan_states;
     list.restricted = restricted.into_iter().map(present::item::item_id).collect();

@@ -18,7 +18,7 @@ use api_types::v1::bulk::BulkOperation;
 use api_types::v1::trash::{
     EmptyTrash, EmptyTrashPreview, EmptyTrashQuery, TrashItems, TrashItemsQuery,
 };
-use api_types::v1::versions::{Retained, TrashEntry, TrashItem, TrashPage, TrashQuery};
+use api_types::v1::versions::{Retained, TrashEntry, TrashList, TrashQuery};
 use axum::Json;
 use axum::extract::{Path, State};
 use http::StatusCode;
@@ -46,22 +46,22 @@ fn item_id(kind: &str, text: &str) -> Result<ItemId, ApiError> {
     }
 }
 
-pub(super) fn entry(tenant: TenantId, view: &ItemView) -> Option<TrashItem> {
+pub(super) fn entry(tenant: TenantId, view: &ItemView) -> Option<TrashEntry> {
     let trashed = match view.item.as_ref()?.state {
         ItemState::Trashed(trashed) => Some(trashed),
         _ => None,
     };
-    Some(
-        TrashEntry {
-            item: item(tenant, view)?,
-            deleted_at: trashed.map(|trashed| Time(trashed.at)),
-            deleted_by: trashed.map(|trashed| trashed.by.to_string()),
-        }
-        .into(),
-    )
+    Some(TrashEntry {
+        item: item(tenant, view)?,
+        deleted_at: trashed.map(|trashed| Time(trashed.at)),
+        deleted_by: trashed.map(|trashed| trashed.by.to_string()),
+        retained: None,
+        is_restricted: false,
+        kept_until: None,
+    })
 }
 
-fn staged_entry(tenant: TenantId, found: &trash::TrashItem) -> Option<TrashItem> {
+fn staged_entry(tenant: TenantId, found: &trash::TrashItem) -> Option<TrashEntry> {
     let mut entry = entry(tenant, &found.view)?;
     entry.is_restricted = found.is_restricted;
     entry.deleted_at = Some(Time(found.removal.at));
@@ -83,18 +83,18 @@ fn staged_entry(tenant: TenantId, found: &trash::TrashItem) -> Option<TrashItem>
 /// faster for a large one.
 #[route(
     get, path = "/trash", operation_id = "list_trash", tag = "trash", params(TrashQuery),
-    responses((status = 200, description = "A page of deleted items.", body = TrashPage)),
+    responses((status = 200, description = "A page of deleted items.", body = TrashList)),
 )]
 async fn list(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(query): Query<TrashQuery>,
-) -> Result<Json<TrashPage>, ApiError> {
+) -> Result<Json<TrashList>, ApiError> {
     let share = id("query", "share_id", &query.share_id)?;
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let page = state.ops.files(&call).list_trash_entries(share, offset, limit).await?;
     let items = page.items.iter().filter_map(|it| staged_entry(call.tenant(), it)).collect();
-    Ok(Json(TrashPage::new(items, page.total)))
+    Ok(Json(TrashList { items, total: page.total }))
 }
 
 fn scope(root: Parent, query: TrashItemsQuery) -> Result<TrashScope, ApiError> {

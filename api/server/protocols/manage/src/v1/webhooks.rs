@@ -17,8 +17,8 @@ use api_types::Time;
 use api_types::v1::PageQuery;
 use api_types::v1::webhooks::{
     CreateWebhook, DeferredAction, DeliveriesQuery, DeliveryStatus, PatchWebhook, RetryWebhook,
-    SetAsideAction, Webhook, WebhookDelivery, WebhookDeliveryList, WebhookDetails, WebhookPage,
-    WebhookStatus, WebhookType,
+    SetAsideAction, Webhook, WebhookDelivery, WebhookDeliveryList, WebhookList, WebhookStatus,
+    WebhookType,
 };
 use api_webhooks::{WebhookChange, selects_action};
 use axum::Json;
@@ -32,7 +32,7 @@ use crate::state::ApiState;
 /// The most patterns that a warning names. Proxies limit the size of response headers.
 const WARNED_PATTERNS_MAX: usize = 8;
 
-type TaggedWebhook = Tagged<Json<WebhookDetails>>;
+type TaggedWebhook = Tagged<Json<Webhook>>;
 
 const KINDS: [(WebhookType, WebhookKind); 5] = [
     (WebhookType::Webhook, WebhookKind::Webhook),
@@ -52,12 +52,16 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(retry_webhook))
 }
 
-fn present(state: WebhookState) -> WebhookDetails {
+fn present(state: WebhookState) -> Webhook {
     let WebhookState { id, row, cursor, newest, set_aside, is_paused, deferred, .. } = state;
     let deferred_error = deferred.iter().find_map(|(_, it)| it.last_error.clone());
     let is_failing = cursor.failures > 0 || deferred_error.is_some();
     let kinds = KINDS.iter().find(|(_, stored)| *stored == row.kind);
-    let webhook = Webhook {
+    let deferred = deferred
+        .into_iter()
+        .map(|(action, it)| DeferredAction::new(action, it.waiting.events, it.last_error));
+    let unknown_events = row.events.iter().filter(|it| !selects_action(it)).cloned().collect();
+    Webhook {
         id: id.to_string(),
         name: row.name,
         kind: kinds.expect("every kind is listed").0,
@@ -79,18 +83,14 @@ fn present(state: WebhookState) -> WebhookDetails {
         unlisted_from_number: set_aside.unlisted_from,
         created_at: Time(row.created_at),
         updated_at: Time(row.updated_at),
-    };
-    let deferred = deferred
-        .into_iter()
-        .map(|(action, it)| DeferredAction::new(action, it.waiting.events, it.last_error));
-    let unknown = webhook.events.iter().filter(|it| !selects_action(it)).cloned().collect();
-    let mut details = WebhookDetails::new(webhook, is_paused, deferred.collect());
-    details.unknown_events = unknown;
-    details
+        paused: is_paused,
+        deferred: deferred.collect(),
+        unknown_events,
+    }
 }
 
 /// Returns a `Warning` for patterns that select nothing. A later release may add their actions.
-fn warning(details: &WebhookDetails) -> HeaderMap {
+fn warning(details: &Webhook) -> HeaderMap {
     let mut headers = HeaderMap::new();
     let unknown = &details.unknown_events;
     let named = unknown[..unknown.len().min(WARNED_PATTERNS_MAX)].join(", ");
@@ -130,22 +130,22 @@ async fn show(
     state: &ApiState,
     call: &Call,
     id: WebhookId,
-) -> Result<Tagged<Json<WebhookDetails>>, OpError> {
+) -> Result<Tagged<Json<Webhook>>, OpError> {
     let found = state.webhooks.get(call, id).await?;
     Ok(Tagged(found.mark, Json(present(*found))))
 }
 
 /// List webhooks and SIEM sinks
 #[route(get, path = "/webhooks", tag = "audit", params(PageQuery),
-    responses((status = 200, description = "A page of webhooks.", body = WebhookPage)))]
+    responses((status = 200, description = "A page of webhooks.", body = WebhookList)))]
 async fn list_webhooks(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(paging): Query<PageQuery>,
-) -> Result<Json<WebhookPage>, ApiError> {
+) -> Result<Json<WebhookList>, ApiError> {
     let page = bounds(paging.limit, paging.offset, limits::PAGE_MAX)?;
     let (rows, total) = part(state.ops.query(&call, query::list).await?, page);
-    Ok(Json(WebhookPage::new(rows.into_iter().map(present).collect(), total)))
+    Ok(Json(WebhookList { webhooks: rows.into_iter().map(present).collect(), total }))
 }
 
 /// Create a webhook or SIEM sink
@@ -158,7 +158,7 @@ async fn list_webhooks(
 ///
 /// An entry of `events` that selects no existing action is accepted, with a `Warning` header.
 #[route(post, path = "/webhooks", tag = "audit", request_body = CreateWebhook,
-    responses((status = 201, description = "The new webhook.", body = WebhookDetails)))]
+    responses((status = 201, description = "The new webhook.", body = Webhook)))]
 async fn create_webhook(
     State(state): State<ApiState>,
     AuthenticatedJson(call, new): AuthenticatedJson<CreateWebhook>,
@@ -180,12 +180,12 @@ async fn create_webhook(
 
 /// Get a webhook
 #[route(get, path = "/webhooks/{id}", tag = "audit",
-    responses((status = 200, description = "The webhook.", body = WebhookDetails)))]
+    responses((status = 200, description = "The webhook.", body = Webhook)))]
 async fn get_webhook(
     State(state): State<ApiState>,
     Path(id): Path<String>,
     Authenticated(call): Authenticated,
-) -> Result<Tagged<Json<WebhookDetails>>, ApiError> {
+) -> Result<Tagged<Json<Webhook>>, ApiError> {
     Ok(show(&state, &call, path_id(&id, ResourceKind::Webhook)?).await?)
 }
 
@@ -193,7 +193,7 @@ async fn get_webhook(
 ///
 /// Events that wait for a retry are sent at once.
 #[route(patch, path = "/webhooks/{id}", tag = "audit", request_body = PatchWebhook,
-    responses((status = 200, description = "The updated webhook.", body = WebhookDetails)))]
+    responses((status = 200, description = "The updated webhook.", body = Webhook)))]
 async fn update_webhook(
     State(state): State<ApiState>,
     Path(id): Path<String>,
@@ -274,12 +274,12 @@ async fn test_webhook(
 /// Sends the events that wait for a retry at once, and optionally replays earlier events.
 /// With `set_aside`, it resends or dismisses the events that were given up on instead.
 #[route(post, path = "/webhooks/{id}/retry", tag = "audit", request_body = RetryWebhook,
-    responses((status = 200, description = "The webhook.", body = WebhookDetails)))]
+    responses((status = 200, description = "The webhook.", body = Webhook)))]
 async fn retry_webhook(
     State(state): State<ApiState>,
     Path(id): Path<String>,
     AuthenticatedJson(call, retry): AuthenticatedJson<RetryWebhook>,
-) -> Result<Tagged<Json<WebhookDetails>>, ApiError> {
+) -> Result<Tagged<Json<Webhook>>, ApiError> {
     let id = path_id(&id, ResourceKind::Webhook)?;
     let invalid = |field, rule: &str| Refusal::invalid(field, Invalid::Rule(rule.to_owned()));
     match (retry.set_aside, retry.event_number, retry.from_number) {

@@ -98,7 +98,6 @@ fn finish(document: &mut Value) {
     document["servers"] = json!([{ "url": "/", "description": "Any node of the cluster." }]);
     document["components"]["parameters"] = operations::shared_parameters();
     if let Value::Object(all) = &mut document["components"]["schemas"] {
-        api_http::error::document_reasons(all);
         schemas::complete(all);
     }
     for (path, item) in document["paths"].as_object_mut().into_iter().flatten() {

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_sync_core::{Remote, Step, rename, split};
 use api_types::v1::conflicts::Strategy;
 use api_types::v1::error::ErrorCode;
-use api_types::v1::reason::WithReason;
 use api_types::v1::sync::{ApplyChange, ApplyResult, ApplyStatus, ApplyType};
 use api_types::v1::{Item, ItemType};
 
@@ -65,7 +64,7 @@ async fn apply(executor: &mut Executor<'_>, steps: &[Step]) -> Result<Vec<StepRe
     if !changes.is_empty() {
         let results =
             executor.pair.device.apply(&executor.engine.client, strategy, changes).await?;
-        answers.extend(results.into_iter().map(|result| (result.value.client_ref.clone(), result)));
+        answers.extend(results.into_iter().map(|result| (result.client_ref.clone(), result)));
     }
     executor.engine.progress.tick();
     let folders = executor.round.trees.remote.values().filter(|_| !made.is_empty());
@@ -142,7 +141,7 @@ fn change(
 fn take(
     executor: &mut Executor<'_>,
     step: &Step,
-    WithReason { value: result, reason, .. }: WithReason<ApplyResult>,
+    result: ApplyResult,
     known: &BTreeSet<String>,
 ) -> StepResult {
     let path = step.path().to_owned();
@@ -159,7 +158,7 @@ fn take(
         | (ApplyStatus::Conflict, Step::MoveRemote { wanted: Some(_), .. }) => {}
         (ApplyStatus::Rejected, Step::DeleteRemote { .. }) if is_gone => return Ok(None),
         (ApplyStatus::Rejected, _) if !is_gone => {
-            return Err(TransferError::of_item(&path, result.error, reason));
+            return Err(TransferError::of_item(&path, result.error));
         }
         (ApplyStatus::Conflict, Step::MoveRemote { .. } | Step::MakeRemoteFolder { .. }) => {
             return Err(TransferError::NameTaken(path));

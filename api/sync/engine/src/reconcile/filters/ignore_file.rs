@@ -7,7 +7,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_client::{CallError, Lookup};
+use api_client::CallError;
 use api_language::message;
 use api_sync_core::{Base, Remote, RemoteFile, chain, is_edited, join, split};
 use api_types::v1::Item;
@@ -287,8 +287,7 @@ pub(crate) async fn fetch_above(
     let lookups = Vec::from_iter(folder.path.match_indices('/').map(look_up));
     let lookups: Vec<_> = stream::iter(lookups).buffered(LOOKUPS_IN_FLIGHT).collect().await;
     for (found, end, path) in lookups {
-        let Some(Lookup::Found(item)) = if_visible(found)? else { continue };
-        let Item::File(file) = *item else { continue };
+        let Some(Item::File(file)) = if_visible(found)?.flatten() else { continue };
         let below = &folder.path[end + 1..];
         if let Some(text) = fetch_or_warn(engine, &file.id, &path).await? {
             files.on_server.insert(below.to_owned(), text);

@@ -48,9 +48,8 @@ pub async fn send_small(
         errors.into_iter().map(|error| error.map(Err)).collect();
     if !items.is_empty() {
         engine.store_intents(intents).await?;
-        let answer = engine.client.put_files_with_reasons(share_id, &items, contents).await?;
+        let answer = engine.client.put_files_minimal(share_id, &items, contents).await?;
         for (result, hashes) in answer.results.into_iter().zip(all_hashes) {
-            let (result, reason) = (result.value, result.reason);
             let at: Option<usize> = result.client_ref.parse().ok();
             let Some(at) = at.filter(|&at| at < files.len()) else { continue };
             let source = &files[at].source;
@@ -68,7 +67,7 @@ pub async fn send_small(
                     }
                     Err(TransferError::ChangedRemotely(source.path.clone()))
                 }
-                (_, _, error) => Err(TransferError::of_item(&source.path, error, reason)),
+                (_, _, error) => Err(TransferError::of_item(&source.path, error)),
             };
             outcomes[at] = Some(outcome);
         }

@@ -1,6 +1,6 @@
 //! The error responses of each operation.
 
-use api_types::v1::error::{ErrorCode, INDEX_BEHIND, KEY_UNAVAILABLE, LOCKED};
+use api_types::v1::error::ErrorCode;
 use serde_json::{Value, json};
 
 use super::schemas::{reference, referenced_name};
@@ -10,8 +10,6 @@ const TABLE: &str = include_str!("errors.txt");
 const DEFAULT: &str = "Refusal";
 /// The response for status 507 of the operations that a storage quota can refuse.
 const OUT_OF_SPACE: &str = "OutOfSpace";
-/// The codes that are not variants of [`ErrorCode`], with their statuses.
-const LATER_CODES: [(&str, u16); 3] = [(LOCKED, 423), (KEY_UNAVAILABLE, 503), (INDEX_BEHIND, 503)];
 
 /// The name, status and meaning of each shared response. Of two for one status, the later wins.
 const RESPONSES: &[(&str, u16, &str)] = &[
@@ -106,10 +104,7 @@ pub(super) fn complete(document: &mut Value) {
             "application/json": { "schema": reference("ErrorBody") },
         },
     });
-    let components = &mut document["components"];
-    components["responses"] = shared_responses();
-    let codes = components["schemas"]["ErrorCode"]["enum"].as_array_mut().expect("a list of codes");
-    codes.extend(LATER_CODES.map(|(code, _)| Value::from(code)));
+    document["components"]["responses"] = shared_responses();
 }
 
 /// Returns the responses that follow from an operation's declaration.
@@ -178,8 +173,6 @@ fn shared_responses() -> Value {
 /// Returns the codes of a shared response, as Markdown.
 fn codes(name: &str, status: u16) -> Vec<String> {
     let is_possible = |code: &ErrorCode| *code != ErrorCode::QuotaExceeded || name == OUT_OF_SPACE;
-    let known = ErrorCode::ALL.into_iter().filter(is_possible).map(|it| (json!(it), it.status()));
-    let all = known.chain(LATER_CODES.map(|(code, status)| (json!(code), status)));
-    let matching = all.filter(|(_, own)| *own == status);
-    matching.map(|(code, _)| format!("`{}`", code.as_str().unwrap_or_default())).collect()
+    let codes = ErrorCode::ALL.into_iter().filter(is_possible).filter(|it| it.status() == status);
+    codes.map(|code| format!("`{}`", json!(code).as_str().unwrap_or_default())).collect()
 }

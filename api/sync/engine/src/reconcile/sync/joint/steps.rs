@@ -256,7 +256,9 @@ impl JointTree<'_> {
     ) -> Result<(), Failure> {
         let (id, path) = (crossing.item.id.clone(), crossing.own_path().unwrap_or_default());
         let error = match error {
-            TransferError::Call(error) if error.code() == Some(ErrorCode::AlreadyRunning) => {
+            TransferError::Call(error)
+                if matches!(error.code(), Some(ErrorCode::AlreadyRunning | ErrorCode::Locked)) =>
+            {
                 TransferError::rejected(path.to_owned(), call_message(&error), Exit::Conflict)
             }
             other => other,
