@@ -12,7 +12,7 @@ use simulator_world::Chance;
 use crate::fault::{Plan, victim};
 use crate::sync::script::SyncOptions;
 
-pub(crate) const VERSION: u32 = 24;
+pub(crate) const VERSION: u32 = 25;
 
 /// The share of seeds that start below the newest format version.
 const OLD_LEVEL_SHARE: f64 = 0.3;

@@ -371,27 +371,6 @@ impl Proposal {
         self.command.spec().level.max(self.caller.level()).max(granted.level())
     }
 
-    /// Returns the proposal without the newest field of its caller, for a cluster at a lower level.
-    /// Such a cluster has no rows to check that field against. A limit, a delegation or import mode
-    /// is never dropped, so that cluster refuses the command.
-    pub fn with_older_caller(&self) -> Option<Self> {
-        if let Caller::Link(visitor @ LinkVisitor { name: Some(_), .. }) = &self.caller {
-            let older = LinkVisitor { name: None, ..visitor.clone() };
-            return Some(Self { caller: Caller::Link(older), ..self.clone() });
-        }
-        let Caller::User(user) = &self.caller else { return None };
-        let older = match (user.token, user.password_epoch) {
-            _ if user.is_importing => return None,
-            _ if user.knows_only_paths => UserCaller { knows_only_paths: false, ..user.clone() },
-            _ if user.exchange.is_some() => UserCaller { exchange: None, ..user.clone() },
-            _ if user.is_narrowed() => return None,
-            (Some(_), _) => UserCaller { token: None, ..user.clone() },
-            (None, Some(_)) => UserCaller { password_epoch: None, ..user.clone() },
-            (None, None) => return None,
-        };
-        Some(Self { caller: Caller::User(older), ..self.clone() })
-    }
-
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = self.encode_up_to_version_6();
         if matches!(&self.caller, Caller::User(user) if user.knows_only_paths) {
@@ -556,13 +535,11 @@ mod tests {
             let delegation = Delegation { account: 3.into(), credential: 4.into() };
             user.delegation = (parts != 2).then_some(delegation);
             prop_assert_eq!(proposal.level(), 4);
-            prop_assert_eq!(proposal.with_older_caller(), None);
             let mut exchanged = proposal.clone();
             let Caller::User(user) = &mut exchanged.caller else { unreachable!() };
             let (ids, expires_at) = (vec![5.into(), 6.into()], proposal.at);
             user.exchange = Some(Box::new(super::TokenExchange { ids, expires_at }));
             prop_assert_eq!(exchanged.level(), 5);
-            prop_assert_eq!(&exchanged.with_older_caller().unwrap(), &proposal);
             prop_assert_eq!(Proposal::decode(&exchanged.encode()).unwrap(), exchanged);
             prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
         }
@@ -573,17 +550,17 @@ mod tests {
             let Caller::User(user) = &mut older.caller else { unreachable!() };
             user.password_epoch = epoch;
             let caller = Caller::User(super::UserCaller { knows_only_paths: true, ..user.clone() });
-            let proposal = Proposal { caller, ..older.clone() };
-            prop_assert_eq!((proposal.level(), proposal.with_older_caller()), (6, Some(older)));
+            let proposal = Proposal { caller, ..older };
+            prop_assert_eq!(proposal.level(), 6);
             prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
         }
 
         #[test]
-        fn import_mode_needs_level_6_and_is_never_dropped(which: Index, knows_only_paths: bool) {
+        fn import_mode_needs_level_6(which: Index, knows_only_paths: bool) {
             let mut proposal = Proposal::decode(which.get::<Vec<u8>>(&ALL)).unwrap();
             let Caller::User(user) = &mut proposal.caller else { unreachable!() };
             (user.is_importing, user.knows_only_paths) = (true, knows_only_paths);
-            prop_assert_eq!((proposal.level(), proposal.with_older_caller()), (6, None));
+            prop_assert_eq!(proposal.level(), 6);
             prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
         }
 
@@ -594,7 +571,6 @@ mod tests {
             let Caller::User(user) = &mut proposal.caller else { unreachable!() };
             user.password_epoch = Some(epoch);
             prop_assert_eq!(proposal.level(), 3);
-            prop_assert_eq!(&proposal.with_older_caller().unwrap().encode(), old);
             prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
         }
 
@@ -604,7 +580,6 @@ mod tests {
             let Caller::User(user) = &mut proposal.caller else { unreachable!() };
             (user.password_epoch, user.token) = (epoch, Some(id.into()));
             prop_assert_eq!(proposal.level(), 4);
-            prop_assert!(proposal.with_older_caller().unwrap().level() < 4);
             prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
         }
 

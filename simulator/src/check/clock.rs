@@ -2,10 +2,10 @@
 //! time, and that resetting the cluster's time leaves its counters correct.
 
 use node_assembly::{OpError, Ops};
-use node_base::{Duration, TenantId, feature};
+use node_base::{Duration, TenantId};
 use raft_meta::command::maintenance::Expire;
 use raft_meta::query::clock::ClockProblem;
-use raft_meta::query::{fsck, level};
+use raft_meta::query::fsck;
 use raft_meta::table;
 use raft_meta::table::item::TrashByAge;
 use raft_meta::table::second_stage::RetainedByAge;
@@ -23,11 +23,6 @@ pub(super) async fn skip(cluster: &Cluster, tenant: TenantId, span: Duration) ->
 }
 
 async fn jump_twice(cluster: &Cluster, tenant: TenantId, span: Duration) -> Result<(), String> {
-    let level = retry(cluster, |ops| async move { ops.read_linearizable(level::active).await });
-    if level.await? < feature::CLOCK_JUMPS {
-        cluster.set_clocks_ahead(span);
-        return Ok(());
-    }
     let (earlier, trashed) = retry(cluster, move |ops| expire(ops, tenant)).await?;
     // A command from a clock that was hours ahead may have been on its way when that fault ended.
     let force = earlier.is_some();

@@ -7,9 +7,9 @@ use api_types::v1::cluster_layout::{ClusterDrive, ClusterDriveList};
 use chunkstore_core::shard::ChunkKey;
 use node_assembly::socket::{LayoutChange, endpoints};
 use node_assembly::{OpError, Ops};
-use node_base::{Duration, NodeId, feature};
+use node_base::{Duration, NodeId};
 use raft_meta::Reader;
-use raft_meta::query::{chunk, level};
+use raft_meta::query::chunk;
 use raft_meta::table::chunk::Chunk;
 
 use super::{DESTROYED_CHUNK_BYTES, Violation};
@@ -31,13 +31,11 @@ pub(crate) async fn check(cluster: &Cluster, options: &Options) -> Option<Violat
     let trial = options.drive_trial.filter(|_| !options.may_lose_bytes())?;
     let nodes = cluster.nodes();
     let node = *nodes.first()?;
-    let query = |ops: Ops| async move { ops.read_local(level::active).await };
-    let level = Box::pin(cluster.inspect(node, query)).await?.ok()?;
     match trial {
-        DriveTrial::OldMetadata if nodes.len() == 1 && level >= feature::DRIVE_POSITIONS => {
+        DriveTrial::OldMetadata if nodes.len() == 1 => {
             Box::pin(try_old_metadata(cluster, node)).await.err()
         }
-        DriveTrial::Drain(defect) if nodes.len() >= 3 && level >= feature::LAYOUT_POLICY => {
+        DriveTrial::Drain(defect) if nodes.len() >= 3 => {
             Box::pin(try_drain(cluster, node, defect)).await
         }
         DriveTrial::OldMetadata | DriveTrial::Drain(_) => None,

@@ -13,7 +13,7 @@ use std::ops::RangeInclusive;
 use futures_util::future::{join, join5};
 use http::Method;
 use node_assembly::{Call, OpError};
-use node_base::{Duration, Timestamp, UserId, feature, sha256};
+use node_base::{Duration, Timestamp, UserId, sha256};
 use raft_meta::command::audit::ClientInfo;
 use raft_meta::command::credential::{CreateApiKey, CreateServiceAccount, NewCredential};
 use raft_meta::command::directory_sync::{self, Apply, Begin, Change, Configure};
@@ -172,8 +172,6 @@ async fn race_for_link(api: &JsonClient) -> Option<()> {
 
 /// An ordinary user tries to have the cluster's mail sent to another server.
 async fn redirect_mail(api: &JsonClient) -> Option<()> {
-    let level = api.actor().shared.upgrade().level;
-    (level >= feature::MAIL_SERVER).then_some(())?;
     let person = new_person(api, "postmaster").await;
     let account = SmtpAccount { host: "smtp.example.com".to_owned(), ..SmtpAccount::default() };
     let from = "drive@example.com".to_owned();
@@ -256,7 +254,6 @@ async fn sync_directory(api: &JsonClient) -> Option<()> {
 
 /// A local account that is linked to an entry takes no directory password while it has a role.
 async fn claim_administrator(api: &JsonClient, person: &Person) -> Option<()> {
-    (api.actor().shared.upgrade().level >= feature::DIRECTORY_SIGN_IN).then_some(())?;
     let (admin, tenant, user) = (Some(&api.actor().client.person), person.tenant, person.user);
     let enable = directory_sync::SetDirectorySignIn { is_enabled: true };
     commit(api, admin, enable).await?.result.ok()?;
@@ -281,10 +278,6 @@ pub(super) fn client_for(api: &JsonClient, person: &Person) -> JsonClient {
     JsonClient::new(Actor { client: api.actor().client.for_user(person), ..api.actor().clone() })
 }
 
-fn records_authority(api: &JsonClient) -> bool {
-    api.actor().shared.upgrade().level >= feature::SESSIONS
-}
-
 /// Returns whether a read and a write with a person's token succeed, each on any node.
 async fn is_served(api: &JsonClient, person: &Person) -> [bool; 2] {
     let own = client_for(api, person);
@@ -300,7 +293,6 @@ async fn is_served(api: &JsonClient, person: &Person) -> [bool; 2] {
 
 /// Cuts off one of a user's two devices, and orders its wipe.
 async fn revoke_device(api: &JsonClient) -> Option<()> {
-    records_authority(api).then_some(())?;
     let lost = new_person(api, "owner").await;
     let kept = Box::pin(sign_in(&api.actor().client.cluster, &lost.email)).await;
     let device = json!({"device_id": "dev_lost", "device_name": "Lost"});
@@ -332,7 +324,6 @@ async fn pause_keys(api: &JsonClient) -> Option<()> {
 
 /// Makes a person an administrator who creates a key. Returns the key's holder.
 async fn leave_key(api: &JsonClient, person: &Person) -> Option<Person> {
-    records_authority(api).then_some(())?;
     let admin_role = Some(Some(AdminRole::TenantAdmin));
     let promote = UpdateUser { user: person.user, display_name: None, email: None, admin_role };
     commit(api, None, promote).await?.result.ok()?;

@@ -7,7 +7,7 @@
 
 use api_types::v1::reason;
 use http::Method;
-use node_base::{Duration, NodeId, Timestamp, feature};
+use node_base::{Duration, NodeId, Timestamp};
 use serde_json::json;
 
 use super::accounts::{client_for, count, new_person};
@@ -147,7 +147,6 @@ async fn grant_briefly(fixture: &Fixture) -> Option<()> {
 /// Restricts a folder that a contributor owns, and then removes the restriction.
 async fn restrict_owned(fixture: &Fixture) -> Option<()> {
     let Fixture { owner, share } = fixture;
-    (owner.actor().shared.upgrade().level >= feature::OWNER_LIMITS).then_some(())?;
     let creator = new_person(owner, "creator").await;
     let (own, about) = (client_for(owner, &creator), (owner, &creator));
     let user = creator.user.to_string();
@@ -257,7 +256,6 @@ mod tests {
             let person = Box::pin(sign_in(&cluster, node_assembly::FIRST_EMAIL)).await;
             let client = Client::new(&cluster, &person, &shared.recorder, &shared.deadline);
             let admin = JsonClient::new(Actor { client, shared: Arc::clone(&shared) });
-            shared.upgrade().level = node_base::LEVELS.newest;
             let fixture = Box::pin(Fixture::set_up(&admin)).await.expect("a share");
             for _ in 0..4 {
                 Box::pin(super::restrict_owned(&fixture)).await.expect("the round completes");

@@ -1,9 +1,5 @@
 //! Tracks the cluster's feature level, which rises once all nodes are upgraded and enables newer
 //! features.
-//!
-//! Clients retry a 503 until it ends, and faults may keep the level from rising while they run. A
-//! workload that needs a level over HTTP therefore waits for it. Those that propose commands or use
-//! the admin socket start at once and are refused.
 
 use std::sync::Arc;
 
@@ -40,15 +36,4 @@ async fn read(cluster: &Cluster) -> Option<u32> {
     let node = nodes[cluster.random().range(0..nodes.len() as u64) as usize];
     let query = |ops: Ops| async move { ops.read_linearizable(level::active).await };
     cluster.machine().within(READ_TIMEOUT, Box::pin(cluster.inspect(node, query))).await.ok()??.ok()
-}
-
-/// Returns `false` if the clients stop before the cluster reaches `level`.
-pub(super) async fn wait_for(cluster: &Cluster, shared: &SharedState, level: u32) -> bool {
-    while shared.upgrade().level < level {
-        if shared.is_stopping() {
-            return false;
-        }
-        cluster.sleep(POLL_PAUSE).await;
-    }
-    true
 }

@@ -33,7 +33,7 @@ pub(crate) async fn run(owner: JsonClient, creator: JsonClient) {
         let level = fixture.owner.actor().shared.upgrade().level;
         match fixture.owner.draw_below(4) {
             0 => Box::pin(fixture.race()).await,
-            1 if level >= feature::LINK_SENDERS => Box::pin(fixture.drop_folders()).await,
+            1 => Box::pin(fixture.drop_folders()).await,
             2 if level >= feature::USED_UP_LINKS => Box::pin(fixture.use_up()).await,
             _ => Box::pin(fixture.withdraw()).await,
         };
@@ -231,8 +231,7 @@ impl Fixture {
         let folders = listing.body["items"].as_array()?.iter();
         let senders = folders.map(|it| it["sender"]["name"].as_str().unwrap_or("").to_owned());
         self.note(LinkEvent::Dropped { link: link.clone(), accepted, senders: senders.collect() });
-        let can_ask = self.owner.actor().shared.upgrade().level >= feature::LINK_QUESTIONS;
-        if can_ask { Box::pin(self.answer_question(link, &token, &zone)).await } else { Some(()) }
+        Box::pin(self.answer_question(link, &token, &zone)).await
     }
 
     /// A visitor answers a question. Whatever the response, no file is stored without the answer.
@@ -264,17 +263,16 @@ impl Fixture {
 
     /// Checks what a link shows, then takes it away and checks that it shows nothing.
     async fn withdraw(&self) -> Option<()> {
-        let shows_restricted = self.owner.actor().shared.upgrade().level < feature::LINK_BOUNDARY;
         let (link, public) = self.create(None).await?;
         let show = |what: &str, is_allowed| {
             self.note(LinkEvent::Shown { link: link.clone(), what: what.to_owned(), is_allowed });
         };
         for name in self.owner.get(&format!("{public}/items")).await.each("items", "name") {
-            show(name, name == "a" || shows_restricted && name == "restricted");
+            show(name, name == "a");
         }
         let path = self.owner.actor().pick(&FORBIDDEN)?;
         if self.get(format!("{public}/content?path={path}"), None).await.is_some() {
-            show(path, shows_restricted && path.starts_with("/restricted"));
+            show(path, false);
         }
         let creator = self.creator.actor().client.person.user;
         let member = format!("/shares/{}/members/{creator}", self.share);

@@ -79,7 +79,7 @@ mod user_settings;
 use std::sync::Arc;
 
 use http::Method;
-use node_base::{Duration, ShareId, feature};
+use node_base::{Duration, ShareId};
 use node_world::Task;
 use serde_json::{Value, json};
 
@@ -243,17 +243,6 @@ impl Clients {
         })
     }
 
-    /// Starts a workload once the cluster has the format version that it needs.
-    fn spawn_at(&self, needed: u32, work: impl Future<Output = ()> + Send + 'static) -> Task<()> {
-        let (cluster, shared, work) =
-            (self.cluster.clone(), Arc::clone(&self.shared), Box::pin(work));
-        self.cluster.spawn(async move {
-            if level::wait_for(&cluster, &shared, needed).await {
-                work.await;
-            }
-        })
-    }
-
     fn start_workloads(&mut self, workload: &Workload) {
         let open: Vec<ShareId> =
             self.shares_of(ShareKind::Open).iter().map(|spec| spec.share).collect();
@@ -280,18 +269,15 @@ impl Clients {
         }
         if workload.tenant_admins > 0 {
             workers.push(cluster.spawn(tenant_admin::run(self.admin_client())));
-            workers.push(self.spawn_at(feature::IMPORTS, imports::run(self.admin_client())));
+            workers.push(cluster.spawn(imports::run(self.admin_client())));
         }
         if workload.accounts {
-            workers
-                .push(self.spawn_at(feature::PASSWORD_EPOCHS, accounts::run(self.admin_client())));
-            workers
-                .push(self.spawn_at(feature::PASSWORD_EPOCHS, domains::run(self.admin_client())));
-            workers.push(self.spawn_at(feature::GRANTS, grants::run(self.admin_client())));
+            workers.push(cluster.spawn(accounts::run(self.admin_client())));
+            workers.push(cluster.spawn(domains::run(self.admin_client())));
+            workers.push(cluster.spawn(grants::run(self.admin_client())));
         }
         if workload.tenants {
-            workers
-                .push(self.spawn_at(feature::TENANT_DELETION, tenants::run(self.admin_client())));
+            workers.push(cluster.spawn(tenants::run(self.admin_client())));
         }
         if workload.settings_clients > 0 {
             workers.push(
@@ -331,7 +317,7 @@ impl Clients {
             workers.push(cluster.spawn(backups::run(self.actor(0))));
         }
         if workload.layout {
-            workers.push(self.spawn_at(feature::LAYOUT_POLICY, layout::run(self.actor(0))));
+            workers.push(cluster.spawn(layout::run(self.actor(0))));
         }
         if workload.jobs {
             workers.push(cluster.spawn(jobs::transfer(JsonClient::new(self.actor(1)))));
@@ -342,41 +328,35 @@ impl Clients {
         );
         if workload.links {
             let [owner, creator] = [1, 0].map(|person| JsonClient::new(self.actor(person)));
-            workers.push(self.spawn_at(feature::LINKS, links::run(owner, creator)));
+            workers.push(cluster.spawn(links::run(owner, creator)));
         }
         if workload.folder_tokens {
             let [owner, mover] = [1, 0].map(|person| JsonClient::new(self.actor(person)));
-            workers.push(self.spawn_at(feature::TOKEN_LIMITS, folder_tokens::run(owner, mover)));
+            workers.push(cluster.spawn(folder_tokens::run(owner, mover)));
         }
         if workload.holds {
-            workers.push(self.spawn_at(
-                feature::COMPLIANCE,
-                holds::run(JsonClient::new(self.actor(1)), self.admin_client()),
-            ));
+            workers.push(
+                cluster.spawn(holds::run(JsonClient::new(self.actor(1)), self.admin_client())),
+            );
         }
         if workload.attributes {
             let owner = JsonClient::new(self.actor(1));
-            workers.push(self.spawn_at(feature::ATTRIBUTES, attributes::run(owner)));
+            workers.push(cluster.spawn(attributes::run(owner)));
         }
         if workload.saves {
             let [owner, member] = [0, 1].map(|person| JsonClient::new(self.actor(person)));
-            workers.push(self.spawn_at(feature::SAVES, saves::run(owner, member)));
+            workers.push(cluster.spawn(saves::run(owner, member)));
         }
         if workload.comments {
             let [owner, reader] = [1, 0].map(|person| JsonClient::new(self.actor(person)));
-            workers.push(self.spawn_at(feature::COMMENTS, comments::run(owner, reader)));
+            workers.push(cluster.spawn(comments::run(owner, reader)));
         }
         if workload.recovery {
             let [owner, member] = [0, 1].map(|person| JsonClient::new(self.actor(person)));
-            workers.push(self.spawn_at(feature::SECOND_STAGE, recovery::run(owner, member)));
+            workers.push(cluster.spawn(recovery::run(owner, member)));
         }
         if workload.outsiders {
-            workers.push(
-                self.spawn_at(
-                    feature::HIDDEN_HISTORY,
-                    outsiders::run(JsonClient::new(self.actor(0))),
-                ),
-            );
+            workers.push(cluster.spawn(outsiders::run(JsonClient::new(self.actor(0)))));
         }
         if workload.share_admins > 0 {
             let guest = self.people[0].clone();
@@ -393,10 +373,7 @@ impl Clients {
 
     fn start_antivirus(&self) -> [Task<()>; 2] {
         let user = antivirus::run(JsonClient::new(self.actor(1)), self.admin_client());
-        [
-            self.spawn_at(feature::VIRUS_SCANNING, antivirus::operate(self.actor(0))),
-            self.spawn_at(feature::VIRUS_SCANNING, user),
-        ]
+        [self.cluster.spawn(antivirus::operate(self.actor(0))), self.cluster.spawn(user)]
     }
 
     fn shares_of(&self, kind: ShareKind) -> Vec<ShareSpec> {

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use http::Method;
-use node_base::{feature, sha256};
+use node_base::sha256;
 use serde_json::{Value, json};
 
 use super::json_client::JsonClient;
@@ -41,11 +41,9 @@ impl Sample {
         ] {
             user.change(method, &path, &body).await.is_done().then_some(())?;
         }
-        if user.actor().shared.upgrade().level >= feature::OWNER_LIMITS {
-            let path = format!("/permissions/acl/file/{file}/inheritance?limit_owners=true");
-            let off = json!({"inherit_from_parent": false});
-            user.change(Method::PUT, &path, &off).await.is_done().then_some(())?;
-        }
+        let path = format!("/permissions/acl/file/{file}/inheritance?limit_owners=true");
+        let off = json!({"inherit_from_parent": false});
+        user.change(Method::PUT, &path, &off).await.is_done().then_some(())?;
         let description = Box::pin(describe(user, &share)).await?;
         Some(Self { share, file, description })
     }

@@ -5,7 +5,7 @@
 use bytes::Bytes;
 use futures_util::future::join_all;
 use http::Method;
-use node_base::{feature, sha256};
+use node_base::sha256;
 use serde_json::{Value, json};
 
 use super::json_client::{JsonClient, JsonResponse};
@@ -339,8 +339,7 @@ async fn set_inheritance(api: &JsonClient, resources: &Resources) {
     let copies = api.actor().happens(0.5);
     let body = json!({"inherit_from_parent": inherits, "copy_inherited": copies && !inherits});
     let path = format!("/permissions/acl/{target}");
-    let limits = api.actor().shared.upgrade().level >= feature::OWNER_LIMITS;
-    let query = if limits && api.actor().happens(0.5) { "" } else { "?limit_owners=false" };
+    let query = if api.actor().happens(0.5) { "" } else { "?limit_owners=false" };
     let done = api.change(Method::PUT, &format!("{path}/inheritance{query}"), &body).await;
     if !target.starts_with("share") {
         api.record_write(&done, format!("{path} inherit_from_parent"), json!(inherits));

@@ -5,7 +5,6 @@
 //! read, so the register check reports any difference.
 
 use http::Method;
-use node_base::feature;
 use serde_json::{Value, json};
 
 use super::json_client::{JsonClient, JsonResponse};
@@ -98,10 +97,9 @@ async fn sign_in_once(api: &JsonClient, email: &str, password: &str) {
 
 /// Refreshes once, and may then revoke the new token or reuse the old one.
 async fn renew(api: &JsonClient, first: String) {
-    let has_session = api.actor().shared.upgrade().level >= feature::SESSIONS;
     let second = refresh(api, &first).await;
     let Some(next) = second.text("refresh_token") else { return };
-    let access = second.text("access_token").filter(|_| has_session);
+    let access = second.text("access_token");
     if api.actor().happens(0.3) {
         let revoked = api.send(&form("/revoke", &format!("token={next}"), None)).await;
         expect_revoked(api, &revoked, &next, access).await;

@@ -3,7 +3,6 @@
 //! to a register, which is later checked for stale reads.
 
 use http::Method;
-use node_base::feature;
 use serde_json::{Value, json};
 
 use super::json_client::{JsonClient, JsonResponse};
@@ -167,9 +166,6 @@ const QUOTA_FIELDS: [&str; 6] = [
 ];
 
 async fn set_default_quota(api: &JsonClient) {
-    if api.actor().shared.upgrade().level < feature::DEFAULT_QUOTA {
-        return;
-    }
     // Too large to stop another workload.
     let bytes = api.actor().happens(0.8).then(|| (1_u64 << 40) + api.draw_below(1 << 20));
     let (path, body) = ("/quotas/defaults", json!({"user_limit_bytes": bytes}));
@@ -180,9 +176,6 @@ async fn set_default_quota(api: &JsonClient) {
 }
 
 async fn set_offline_policy(api: &JsonClient) {
-    if api.actor().shared.upgrade().level < feature::OFFLINE_POLICY {
-        return;
-    }
     let (is_allowed, days) = (api.actor().happens(0.5), 1 + api.draw_below(365));
     let path = "/admin/tenant/offline-policy";
     let body = json!({"is_allowed": is_allowed, "expiry_days": days});

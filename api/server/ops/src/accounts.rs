@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
 
-use node_base::{Duration, Sha256, TenantId, Timestamp, UserId, feature, sha256};
+use node_base::{Duration, Sha256, TenantId, Timestamp, UserId, sha256};
 use raft_meta::command::account::{
     CodeOutcome, CreateGuestLink, CreateLink, IMPORT_ROWS_MAX, ImportRow, ImportUsers, NewLink,
     ROW_GROUPS_MAX, RedeemCode, RedeemLink, RowOutcome, SendCode, WelcomeOutcome,
@@ -107,11 +107,7 @@ impl Ops {
 impl AccountOps<'_> {
     /// Returns whether the cluster can mail codes and links.
     pub async fn can_mail(self) -> Result<bool, OpError> {
-        let read = self.ops.read_linearizable(|tables| {
-            Ok(query::mail::is_configured(tables)?
-                && query::level::active(tables)? >= feature::ACCOUNT_CODES)
-        });
-        read.await
+        self.ops.read_linearizable(query::mail::is_configured).await
     }
 
     fn admit(self, subject: &str, max: u32) -> Result<(), OpError> {

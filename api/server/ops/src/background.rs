@@ -10,12 +10,12 @@
 use std::sync::Arc;
 
 use chunkstore::{ChunkKey, ListCursor, TrashCursor};
-use node_base::{Duration, Epoch, Profile, Timestamp, feature, limits};
+use node_base::{Duration, Epoch, Profile, Timestamp, limits};
 use node_world::{Instant, Task};
 use raft_meta::query::chunk::{self, ChunkState, GarbageChunk};
 use raft_meta::query::clock;
+use raft_meta::query::conversion;
 use raft_meta::query::maintenance::is_membership_due;
-use raft_meta::query::{conversion, level};
 use raft_meta::table::cluster::{Layouts, Nodes, RepairRates};
 use raft_meta::{Reader, TypedCommand, command, table};
 
@@ -341,7 +341,7 @@ impl MaintenanceLoop {
         let ops = &self.ops;
         // This begins before re-encoding has to pause.
         let is_short = self.has_less_free_than(self.settings.free_percent.saturating_mul(2));
-        if !is_short || ops.read_local(level::active).await? < feature::EARLY_PURGE {
+        if !is_short {
             return Ok(());
         }
         let cutoff = Timestamp::from_millis(ops.world.wall().millis() - REPLACED_TRASH_MS);
@@ -441,7 +441,7 @@ impl MaintenanceLoop {
         }
         let before = self.profile.1;
         let is_due = writer < before || self.retired.iter().any(|it| it.writer() < before);
-        if is_due && self.ops.read_local(level::active).await? >= feature::ENCRYPTION {
+        if is_due {
             self.close_leases_before(before).await?;
         }
         Ok(())

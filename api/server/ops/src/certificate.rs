@@ -61,7 +61,7 @@ impl<'a> CertificateOps<'a> {
     /// Makes an order due. Returns the site as it was before.
     ///
     /// # Errors
-    /// If the cluster is unavailable, below feature level 4, or paused after a restore.
+    /// If the cluster is unavailable, or paused after a restore.
     pub async fn request_renewal(self, subject: &CertificateSubject) -> Result<Site, OpError> {
         let name = subject.name.clone();
         let site = self.ops.read_linearizable(move |tables| certificate::site(tables, &name));

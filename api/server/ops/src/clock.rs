@@ -36,7 +36,7 @@ impl ClockOps<'_> {
     /// Accepts a jump, so that expiry continues.
     ///
     /// # Errors
-    /// If the cluster is unavailable or below feature level 4.
+    /// If the cluster is unavailable.
     pub async fn confirm(self) -> Result<(), OpError> {
         self.ops.propose_as_node(Confirm {}).await?;
         // Maintenance may have only just run, and continues with the rest.

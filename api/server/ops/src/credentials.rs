@@ -144,7 +144,7 @@ impl CredentialOps<'_> {
     /// Like [`Self::create_app_password`], for one folder or with fewer permissions.
     ///
     /// # Errors
-    /// Also if the caller cannot read the folder, and below feature level 4.
+    /// Also if the caller cannot read the folder.
     pub async fn create_limited_app_password(
         self,
         call: &Call,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use chunkstore::ChunkKey;
-use node_base::{Duration, Sha256, TenantId, feature};
+use node_base::{Duration, Sha256, TenantId};
 use raft::Consistency;
 use raft_meta::command::derived::{Append, Claim, DerivedPart, DerivedTarget, PartEnd};
 use raft_meta::query::{self, chunk};
@@ -75,14 +75,6 @@ impl Ops {
 }
 
 impl Derived<'_> {
-    /// Returns whether the cluster's feature level allows results to be stored.
-    ///
-    /// # Errors
-    /// If the metadata store fails.
-    pub async fn is_available(&self) -> Result<bool, OpError> {
-        Ok(self.ops.read_local(query::level::active).await? >= feature::DERIVED_RESULTS)
-    }
-
     /// Returns the state of each result in this node's replica.
     ///
     /// # Errors

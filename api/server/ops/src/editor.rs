@@ -3,12 +3,9 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use node_base::{
-    CredentialId, Duration, FileId, Name, SessionId, TenantId, Timestamp, UserId, feature,
-};
+use node_base::{CredentialId, Duration, FileId, Name, SessionId, TenantId, Timestamp, UserId};
 use raft_meta::command::editor::SetEditorBase;
 use raft_meta::query::editor::{self, EditorFile};
-use raft_meta::query::level;
 use raft_meta::table;
 use raft_meta::table::cluster::Clusters;
 use raft_meta::table::item::ItemId;
@@ -130,8 +127,7 @@ impl Files<'_> {
     pub async fn set_editor_base(&self, file: FileId, base: EditorBase) {
         let tenant = self.call.tenant();
         let is_new = self.ops.read_local(move |tables| {
-            Ok(level::active(tables)? >= feature::EDITOR_BASES
-                && table::get::<EditorBases>(tables, &(tenant, ItemId::File(file)))? != Some(base))
+            Ok(table::get::<EditorBases>(tables, &(tenant, ItemId::File(file)))? != Some(base))
         });
         let result = match is_new.await {
             Ok(true) => self.ops.propose_as_node(SetEditorBase { tenant, file, base }).await,

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use node_base::{Sha256, TenantId, feature};
 use raft_meta::Reader;
 use raft_meta::command::partial_restore::{
-    Action, ApplyBatch, ApplyRestrictedBatch, Batch, Origin, REPAIR_CHUNKS_MAX, RepairChunks,
+    Action, ApplyRestrictedBatch, Batch, Origin, REPAIR_CHUNKS_MAX, RepairChunks,
 };
 use raft_meta::command::{LeaseStatus, WrittenChunk};
 use raft_meta::query::{chunk, level};
@@ -68,20 +68,11 @@ impl<'a> BatchWriter<'a> {
         }
         let (ops, lease, tenant) = (&self.job.ops, self.job.lease, self.tenant);
         let mut batch = Box::new(batch);
-        let level = ops.read_local(level::active).await?;
-        if level < feature::PENDING_DELIVERY {
+        if ops.read_local(level::active).await? < feature::PENDING_DELIVERY {
             batch.actions.retain(|action| !matches!(action, Action::Infection { .. }));
         }
-        let status = if level >= feature::LATER_RESTRICTIONS {
-            ops.propose_as_node(ApplyRestrictedBatch { lease, tenant, batch, origins, issues })
-                .await?
-        } else {
-            // The backup can be from a newer cluster, and older nodes cannot decode these.
-            batch.actions.retain(|action| {
-                !matches!(action, Action::Comments(_) | Action::Attributes { .. })
-            });
-            ops.propose_as_node(ApplyBatch { lease, tenant, batch }).await?
-        };
+        let command = ApplyRestrictedBatch { lease, tenant, batch, origins, issues };
+        let status = ops.propose_as_node(command).await?;
         let copies = self.written.iter().map(|(hash, written)| (*hash, written.generation));
         ops.drop_refused(tenant, copies.collect()).await;
         Ok(status)

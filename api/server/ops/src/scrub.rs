@@ -2,12 +2,12 @@
 //! cluster has enough shards of every referenced chunk.
 
 use chunkstore::ManualScrub;
-use raft_meta::command::maintenance::FinishContentCheck;
+use raft_meta::command::maintenance::{FinishContentCheck, StartContentCheck};
 use tokio::sync::Mutex;
 
 use crate::call::Ops;
 use crate::error::OpError;
-use crate::lost::check::{self, Pass, Progress, Scope};
+use crate::lost::check::{Pass, Progress, Scope};
 
 /// The results of a scrub so far.
 #[derive(Debug, Clone, Copy)]
@@ -61,7 +61,7 @@ impl Ops {
     /// The request is replicated, so the leader completes a check that is blocked or interrupted.
     async fn check_content(&self, current: &mut Option<Pass>) -> Result<Progress, OpError> {
         if current.is_none() {
-            *current = Some(Pass::new(check::start(self).await?));
+            *current = Some(Pass::new(Some(self.propose_as_node(StartContentCheck {}).await?)));
             self.read_linearizable(|_| Ok(())).await?;
         }
         let pass = current.get_or_insert_default();

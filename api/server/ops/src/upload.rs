@@ -241,7 +241,7 @@ impl Ops {
         self.propose_completion(call, upload, computed, declared, patch).await
     }
 
-    /// Completes a session. Without attributes, this works at every feature level.
+    /// Completes a session.
     pub(crate) async fn propose_completion(
         &self,
         call: &Call,

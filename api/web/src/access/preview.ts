@@ -34,13 +34,6 @@ export const previewKey = (changes: string, limit = FIRST_ENTRIES) => [
   limit,
 ];
 
-/** The query that makes a restriction end the rights of owners, once every node can do that. */
-export async function restrictionQuery({ resource_type, resource_id }: Change) {
-  const params = { path: { resource_type, resource_id } };
-  const pending = api.GET('/api/v1/sharing/{resource_type}/{resource_id}', { params });
-  return { limit_owners: (await unwrap(pending)).can_limit_owners };
-}
-
 /** Whether all changes are moves between folders that have the same readers. */
 async function keepsReaders(changes: Change[]): Promise<boolean> {
   const target = changes[0]?.move_to;
@@ -61,9 +54,7 @@ export async function fetchPreview(changes: Change[], limit = FIRST_ENTRIES): Pr
   const isUniform = changes.length > CHANGES_MAX && (await keepsReaders(changes));
   const tried = changes.slice(0, isUniform ? SAMPLE_SIZE : CHANGES_MAX);
   const body = { changes: tried.map((change) => ({ ...change, from: undefined })), limit };
-  const restriction = changes.find((one) => one.set_inheritance?.inherit_from_parent === false);
-  const params = { query: restriction && (await restrictionQuery(restriction)) };
-  const preview = await unwrap(api.POST('/api/v1/permissions/preview', { params, body }));
+  const preview = await unwrap(api.POST('/api/v1/permissions/preview', { body }));
   const coversAll = changes.length <= CHANGES_MAX || (isUniform && !needsReview(preview));
   return { ...preview, is_complete: preview.is_complete && coversAll };
 }

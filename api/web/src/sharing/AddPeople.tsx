@@ -129,12 +129,9 @@ export function AddPeople({ target, sharing }: { target: Target; sharing: Schema
             chosen.some(({ type, isGuest }) => type === 'invitation' || isGuest) && (
               <div className="notice choices">
                 <p className="small">
-                  {peopleText.guestAccount}{' '}
-                  {sharing.can_hide_history ? peopleText.guestsSee : peopleText.guestsSeeHistory}
+                  {peopleText.guestAccount} {peopleText.guestsSee}
                 </p>
-                {sharing.can_hide_history && (
-                  <Checkbox name="include_history" label={peopleText.includeHistory} />
-                )}
+                <Checkbox name="include_history" label={peopleText.includeHistory} />
               </div>
             )}
           <div className="columns">

@@ -136,7 +136,7 @@ function RoleSelect({ target, sharing, grant, role }: Props & { grant: Grant; ro
   );
 }
 
-function GrantMenu({ target, sharing, grant, effective, onRemoved }: RowProps) {
+function GrantMenu({ target, grant, effective, onRemoved }: RowProps) {
   const dialogs = useDialogs();
   const grants = grantsOf(target);
   const [role, expires_at] = [grantRoleOf(grant), grant.expires_at];
@@ -192,12 +192,11 @@ function GrantMenu({ target, sharing, grant, effective, onRemoved }: RowProps) {
         name={name}
         items={[
           { label: text.setEnd, icon: CalendarClock, onSelect: setEnd },
-          effective?.has_guests &&
-            sharing.can_hide_history && {
-              label: hasHistory ? peopleText.hideHistory : peopleText.showHistory,
-              icon: History,
-              onSelect: toggleHistory,
-            },
+          effective?.has_guests && {
+            label: hasHistory ? peopleText.hideHistory : peopleText.showHistory,
+            icon: History,
+            onSelect: toggleHistory,
+          },
           { label: formsText.remove, icon: UserMinus, danger: true, onSelect: onRemove },
         ]}
       />
@@ -295,7 +294,7 @@ function GrantList(props: Omit<RowProps, 'grant'>) {
           <GrantRow
             key={keyOf(grant)}
             {...props}
-            grant={sharing.awaits_upgrade ? { ...grant, can_change: false } : grant}
+            grant={grant}
             effective={effective.get(keyOf(grant))}
           />
         ))}
@@ -357,9 +356,7 @@ export function People({ target, mine, children }: PeopleProps) {
     <Loaded query={query}>
       {(sharing) => (
         <div className="stack">
-          {sharing.awaits_upgrade ? (
-            <p className="notice">{peopleText.awaitsUpgrade}</p>
-          ) : sharing.grantable_roles.length > 0 && !sharing.is_limited_to_existing_access ? (
+          {sharing.grantable_roles.length > 0 && !sharing.is_limited_to_existing_access ? (
             <AddPeople {...{ target, sharing }} />
           ) : (
             <AskToShare {...{ target, mine }} managers={sharing.managers} />

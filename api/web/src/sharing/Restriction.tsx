@@ -13,7 +13,7 @@ import {
 } from '../access/confirm';
 import { enableLinks, keepChosenLinks, type LinkChoice } from '../access/endedLinks';
 import { listNames } from '../access/outcomes';
-import { changeOf, restrictionQuery } from '../access/preview';
+import { changeOf } from '../access/preview';
 import { api, type Schemas } from '../api/client';
 import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
@@ -30,9 +30,8 @@ const NAMES_MAX = 5;
 
 const titleOf = ({ type }: Target) => (type === 'file' ? text.file : text.folder);
 
-async function setInheritance(target: Target, body: Schemas['SetInheritance']) {
-  const query = body.inherit_from_parent ? {} : await restrictionQuery(changeOf(target, {}));
-  return api.PUT(`${ACL_PATH}/inheritance`, { params: { ...resourceParams(target), query }, body });
+function setInheritance(target: Target, body: Schemas['SetInheritance']) {
+  return api.PUT(`${ACL_PATH}/inheritance`, { params: resourceParams(target), body });
 }
 
 /** Turns inheritance off. See `restrictIfConfirmed`. */
@@ -169,7 +168,7 @@ export function OwnerRights({ target }: { target: Target }) {
   return (
     <div className="notice notice-warning row wrap">
       <p className="grow">{text.ownersManage}</p>
-      {sharing.can_limit_owners && <Button onClick={limit}>{text.limitOwners}</Button>}
+      <Button onClick={limit}>{text.limitOwners}</Button>
     </div>
   );
 }

@@ -330,13 +330,11 @@ pub struct TargetTree {
     pub records: Vec<(ItemId, SyncRecord)>,
     /// The items whose record names a conflict that is still open.
     pub conflicted: BTreeSet<ItemId>,
-    /// Items that vanished at the source and may return. `None` below feature level 3.
-    pub departed: Option<DepartedItems>,
+    /// Items that vanished at the source and may return.
+    pub departed: DepartedItems,
     pub recently_deleted: DeletedFiles,
     /// The files that a retention policy has deleted. Some may have no record.
     pub expired: BTreeSet<ItemId>,
-    /// Whether the cluster's feature level records [authors](Author).
-    pub has_authors: bool,
 }
 
 /// Returns how many files the connector has deleted in the period that limits mass deletions.
@@ -378,7 +376,6 @@ pub fn target_tree(
         departed: departure::read(tables, (tenant, view.id), &view.state)?,
         recently_deleted: recently_deleted(tables, (tenant, view.id))?,
         expired: expired.into_iter().map(|(key, ())| key.3).collect(),
-        has_authors: level::active(tables)? >= feature::CONNECTOR_AUTHORS,
     };
     for (item, record) in &tree.records {
         let Some(conflict) = record.conflict else { continue };

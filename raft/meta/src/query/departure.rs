@@ -2,12 +2,12 @@
 //! because a program was saving them. A connector syncs a folder with its *source*, an SMB share or
 //! a SharePoint library.
 
-use node_base::{ConnectorId, Duration, TenantId, Timestamp, UserId, feature};
+use node_base::{ConnectorId, Duration, TenantId, Timestamp, UserId};
 use raft_schema::chain::Chain;
 use raft_schema::table::connector::ConnectorState;
 use raft_schema::table::item::{ItemId, ItemState, Trashed};
 use raft_schema::table::save::{Departure, Departures};
-use raft_schema::table::{self, level};
+use raft_schema::table::{self};
 use raft_schema::tables::{Reader, TableError};
 
 /// How long a run may take to see the end of a save. It covers a connector that runs weekly.
@@ -30,10 +30,7 @@ pub fn read(
     tables: &dyn Reader,
     (tenant, connector): (TenantId, ConnectorId),
     state: &ConnectorState,
-) -> Result<Option<DepartedItems>, TableError> {
-    if level::active(tables)? < feature::CONNECTOR_DEPARTURES {
-        return Ok(None);
-    }
+) -> Result<DepartedItems, TableError> {
     let now = super::log_time(tables)?;
     let (mut deleted, mut set_aside, mut outdated) = (Vec::new(), Vec::new(), Vec::new());
     for ((.., id), mut row) in
@@ -48,7 +45,7 @@ pub fn read(
             _ => outdated.push(id),
         }
     }
-    Ok(Some(DepartedItems { now, deleted, set_aside, outdated }))
+    Ok(DepartedItems { now, deleted, set_aside, outdated })
 }
 
 /// Returns the deletion that keeps an item in the trash, if it is the one that `departure` records.

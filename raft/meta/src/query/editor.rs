@@ -4,7 +4,6 @@ use node_base::{FileId, Name, Permission, Timestamp, UserId, VersionId};
 use raft_schema::command::ParentRef;
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table;
-use raft_schema::table::acl::ItemsWithAcl;
 use raft_schema::table::item::{Body, Item, ItemId, Versions};
 use raft_schema::table::lock::{EditorBase, EditorBases, FileLock};
 use raft_schema::tables::{Reader, TableError};
@@ -30,8 +29,6 @@ pub struct EditorFile {
     pub user_name: String,
     pub can_write: bool,
     pub can_create_sibling: bool,
-    /// Whether its permissions may differ from those of a new file in its folder.
-    pub has_own_acl: bool,
     pub editor_lock: Option<FileLock>,
     /// Whether a lock that is not an editor's keeps the viewer from editing.
     pub is_locked_elsewhere: bool,
@@ -75,7 +72,6 @@ pub fn file(tables: &dyn Reader, viewer: &Viewer, id: FileId) -> Result<EditorFi
         user_name: user.map(|user| guest::without_address(user.display_name)).unwrap_or_default(),
         can_write: viewer.mask(tables, &chain)?.contains(Permission::Write),
         can_create_sibling: viewer.mask(tables, &chain.parent())?.contains(Permission::Create),
-        has_own_acl: table::has::<ItemsWithAcl>(tables, &(tenant, item.share, ItemId::File(id)))?,
         editor_lock: editors.pop(),
         is_locked_elsewhere: others.iter().any(FileLock::needs_token)
             || lock::blocking(viewer, &others).is_some(),

@@ -18,7 +18,7 @@ use raft_schema::table::link::OwnFileLinkShares;
 use raft_schema::table::people::{Groups, Principal, User, UserStatus, Users};
 use raft_schema::table::share::{Member, Members};
 use raft_schema::table::sharing::{AccessRequest, AccessRequests, LimitedRole, REQUEST_KEPT};
-use raft_schema::table::{self, level};
+use raft_schema::table::{self};
 use raft_schema::tables::{Reader, TableError};
 
 use super::outside_access::{OutsideAccess, OutsideAccessCheck};
@@ -275,8 +275,6 @@ pub struct Sharing {
     /// Nearest first.
     pub grants: Vec<GrantView>,
     pub requests: Vec<RequestView>,
-    /// The cluster has not finished the upgrade that adds the commands for sharing.
-    pub awaits_upgrade: bool,
 }
 
 fn name_of(chain: &Chain) -> String {
@@ -337,7 +335,6 @@ pub fn sharing(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Result<S
         can_link: (verdict.listed & verdict.cap).contains(Permission::Share)
             || link::may_link_as_owner(tables, viewer, &chain)?,
         has_denials: manages && has_denials,
-        awaits_upgrade: level::active(tables)? < feature::GRANTS,
         grants,
         requests: if may_grant { requests_for(tables, viewer, &chain)? } else { Vec::new() },
     })
@@ -375,10 +372,8 @@ pub struct SharingEffect {
     pub is_restricted: bool,
     /// Whether an owner limit applies, its own or an inherited one.
     pub limits_owners: bool,
-    pub can_limit_owners: bool,
     /// Whether the viewer can give a recipient only what they have on the parent folder.
     pub is_limited_to_existing_access: bool,
-    pub can_hide_history: bool,
     /// The limited roles (editor, uploader) that the viewer may give.
     pub limited_roles: Vec<LimitedRole>,
     /// Whom a viewer who cannot share the target can ask.
@@ -429,21 +424,16 @@ pub fn sharing_with_effect(
             sum.inherits_history |= at != target;
         }
     }
-    let can_hide_history = level::active(tables)? >= feature::HIDDEN_HISTORY;
-    let is_limited_to_existing_access = can_hide_history
-        && manages
-        && !chain.share.contributors_can_share
-        && is_limited(tables, viewer, &chain)?;
+    let is_limited_to_existing_access =
+        manages && !chain.share.contributors_can_share && is_limited(tables, viewer, &chain)?;
     let must_ask = view.roles.is_empty() || is_limited_to_existing_access;
     let effect = SharingEffect {
         grants: grants.into_values().collect(),
         outside: check.evaluate(&chain)?,
         is_restricted: chain.item().is_some_and(|item| !item.inherits),
         limits_owners: !access::owner_limits(tables, tenant, &chain)?.is_empty(),
-        can_limit_owners: level::active(tables)? >= feature::OWNER_LIMITS,
         is_limited_to_existing_access,
         managers: if must_ask { approvers::to_ask(tables, viewer, &chain)? } else { Vec::new() },
-        can_hide_history,
         limited_roles: limited::grantable(tables, viewer, &chain)?,
     };
     Ok((view, effect))

@@ -248,8 +248,6 @@ pub struct Round {
     pub waiting: Vec<(String, WaitingRange)>,
     /// Whether the round has looked at the tenant's newest event, and no action is catching up.
     pub is_last: bool,
-    /// Whether the cluster's feature level allows [`Retry::FINAL`].
-    pub can_set_aside: bool,
     /// Whether the retries of a receiver that accepts other events threaten to hold up new ones.
     pub is_crowded: bool,
 }
@@ -295,20 +293,9 @@ pub fn next_round(
         return Ok(None);
     }
     let (round, is_last) = (cursor.round, after == newest && !is_catching_up);
-    let can_set_aside = level::active(tables)? >= feature::SET_ASIDE_EVENTS;
     let is_crowded = cursor.retries >= RETRIES_MAX / 2
         && cursor.delivered_at.is_some_and(|at| now.since(at) < WORKING_WINDOW);
-    Ok(Some(Round {
-        row,
-        round,
-        after,
-        events,
-        obsolete,
-        waiting,
-        is_last,
-        can_set_aside,
-        is_crowded,
-    }))
+    Ok(Some(Round { row, round, after, events, obsolete, waiting, is_last, is_crowded }))
 }
 
 /// Adds an event to those that wait. Returns `false` for a replayed event that precedes them.

@@ -3,7 +3,7 @@
 //! the first, is suspended or deleted. That lasts through a tenant move or a restore, until another
 //! administrator adopts (takes over) the key or the source returns.
 
-use node_base::{CredentialId, TenantId, Timestamp, UserId, feature, sha256};
+use node_base::{CredentialId, TenantId, Timestamp, UserId, sha256};
 use raft_meta::command::credential::{CreateApiKey, CreateServiceAccount, NewCredential};
 use raft_meta::command::people::{DecideBelongings, DeleteUser, SetSuspended, UpdateUser};
 use raft_meta::query::{credential, people};
@@ -80,7 +80,6 @@ async fn create_key(
 impl KeyChain {
     /// Creates a chain in the tenant of the client's user.
     pub(in crate::workload) async fn create(api: &JsonClient) -> Option<Self> {
-        (api.actor().shared.upgrade().level >= feature::PAUSED_BELONGINGS).then_some(())?;
         let leaver = Box::pin(new_administrator(api)).await?;
         let colleague = Box::pin(new_administrator(api)).await?;
         let (tenant, user) = (leaver.tenant, leaver.user);

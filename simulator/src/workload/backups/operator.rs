@@ -10,8 +10,8 @@ use api_types::v1::backups::{BackupRun, BackupStatus};
 use api_types::v1::jobs::JobStatus;
 use bytes::Bytes;
 use node_assembly::backup::Source;
+use node_base::Duration;
 use node_base::crypto::SecretKey;
-use node_base::{Duration, feature};
 use serde_json::{Value, json};
 use simulator_world::Chance;
 
@@ -95,7 +95,6 @@ impl Operator {
 
     /// Leaves neither a lost file nor an incomplete backup, which would fail every verification.
     async fn lose_files(&mut self) -> Option<()> {
-        (self.actor.shared.upgrade().level >= feature::FILE_REPAIR).then_some(())?;
         let mut files = Vec::new();
         Box::pin(self.lose_and_repair(&mut files)).await;
         for file in files {
@@ -242,7 +241,7 @@ impl Operator {
     async fn verify(&mut self) -> Option<()> {
         let mut covered = self.target.listed_backups();
         let number = self.pick(covered.iter().copied()).filter(|_| self.chance.happens(0.3));
-        if number.is_some() || self.actor.shared.upgrade().level < feature::BACKUP_FINDINGS {
+        if number.is_some() {
             covered.clear();
         }
         let (run, key) = Box::pin(self.run("verify", number)).await?;

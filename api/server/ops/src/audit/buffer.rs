@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use node_base::{Duration, NodeId, Sha256, TenantId, Timestamp, feature};
+use node_base::{Duration, NodeId, Sha256, TenantId, Timestamp};
 use raft_meta::command::audit::{BufferedEvent, RecordBatch};
-use raft_meta::query::{audit_log, level};
+use raft_meta::query::audit_log;
 use raft_meta::table::audit::{Category, Severity};
 use raft_meta::table::people::Tenants;
 use raft_meta::{Actor, Reader, SystemService, TableError, table};
@@ -88,16 +88,13 @@ impl AuditBuffer {
 /// Whether each tenant records reads. No event of an absent tenant is stored.
 type ReadPolicies = BTreeMap<TenantId, bool>;
 
-/// Returns an empty map below feature level 2, which cannot store buffered events.
 fn read_policies(
     tables: &dyn Reader,
     tenants: BTreeSet<TenantId>,
 ) -> Result<ReadPolicies, TableError> {
     let mut policies = ReadPolicies::new();
-    if level::active(tables)? >= feature::BUFFERED_AUDIT_EVENTS {
-        for tenant in tenants {
-            policies.insert(tenant, audit_log::policy(tables, tenant)?.records_reads);
-        }
+    for tenant in tenants {
+        policies.insert(tenant, audit_log::policy(tables, tenant)?.records_reads);
     }
     Ok(policies)
 }

@@ -8,7 +8,6 @@ use node_base::{ConflictId, FileId, Sha256, TenantId, UserId};
 use raft::Consistency;
 use raft_meta::access::Viewer;
 use raft_meta::command::audit::{BufferedEvent, ClientInfo, NoteSignIn, Origin};
-use raft_meta::command::identity::NoteAttempt;
 use raft_meta::query::audit_log::{self, EventFilter, Verified};
 use raft_meta::query::page::Page;
 use raft_meta::query::version::NumberedVersion;
@@ -198,12 +197,7 @@ impl AuditOps<'_> {
         succeeded: bool,
         client: ClientInfo,
     ) -> Result<(), OpError> {
-        match self.ops.propose_as_node(NoteSignIn { tenant, user, succeeded, client }).await {
-            Err(OpError::Refused(Refusal::LevelTooLow { .. })) => {
-                self.ops.propose_as_node(NoteAttempt { tenant, user, succeeded }).await
-            }
-            noted => noted,
-        }
+        self.ops.propose_as_node(NoteSignIn { tenant, user, succeeded, client }).await
     }
 
     /// Checks that the caller may read the log, and commits what this node has buffered.

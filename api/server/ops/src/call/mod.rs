@@ -386,15 +386,7 @@ impl Ops {
     async fn submit(&self, proposal: &Proposal) -> Result<CommandOutput, OpError> {
         growth::require_space(&self.raft, &proposal.command)?;
         let outcome = self.raft.propose(proposal).await;
-        let mut outcome = outcome.map_err(|error| growth::explain(&self.raft, error.into()))?;
-        let mut older: Option<Box<Proposal>> = None;
-        while matches!(outcome, Err(Refusal::LevelTooLow { .. }))
-            && let Some(next) =
-                older.as_deref().unwrap_or(proposal).with_older_caller().map(Box::new)
-        {
-            outcome = Box::pin(self.raft.propose(&next)).await?;
-            older = Some(next);
-        }
+        let outcome = outcome.map_err(|error| growth::explain(&self.raft, error.into()))?;
         growth::require_durable(&self.raft, &proposal.command)?;
         Ok(outcome?)
     }

@@ -1,12 +1,11 @@
 //! Attributes of files and folders.
 
-use node_base::{TenantId, feature};
+use node_base::TenantId;
 use raft_meta::command::{FileDestination, ParentRef, attribute};
 use raft_meta::outcome::ItemView;
-use raft_meta::query::level;
 use raft_meta::table::attribute::{AttributePatch, Attributes};
 use raft_meta::table::item::ItemId;
-use raft_meta::{Actor, Reader, Refusal, TableError, TypedCommand, query};
+use raft_meta::{Actor, Reader, TableError, TypedCommand, query};
 
 use super::{Files, Operation};
 use crate::call::{Call, Ops};
@@ -84,15 +83,10 @@ impl Files<'_> {
             FileDestination::New { .. } => None,
         };
         let tenant = self.call.tenant();
-        let state = self.ops.read_local(move |tables| {
-            let current = replaced.map(|file| query::attribute::of(tables, tenant, file));
-            Ok((level::active(tables)?, current.transpose()?.unwrap_or_default()))
+        let current = self.ops.read_local(move |tables| {
+            replaced.map(|file| query::attribute::of(tables, tenant, file)).transpose()
         });
-        let (active, current) = state.await?;
-        if active < feature::ATTRIBUTES {
-            return Err(Refusal::LevelTooLow { needed: feature::ATTRIBUTES, active }.into());
-        }
-        current.patched(patch)?;
+        current.await?.unwrap_or_default().patched(patch)?;
         Ok(())
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use node_base::{Duration, JobId, feature};
+use node_base::{Duration, JobId};
 use node_world::{Instant, Task};
 use raft_meta::command::job::{BULK_JOB, Claim, Start};
 use raft_meta::command::{JobLease, JobReport, LeaseStatus};
@@ -97,10 +97,8 @@ impl Scheduler {
         let candidates = workers.to_vec();
         let read = self.ops.read_local(move |tables| {
             let mut wanted = Vec::new();
-            if query::level::active(tables)? >= feature::JOBS {
-                for worker in candidates {
-                    wanted.extend(worker.is_wanted(tables)?.then_some(worker));
-                }
+            for worker in candidates {
+                wanted.extend(worker.is_wanted(tables)?.then_some(worker));
             }
             Ok((query::job::active(tables)?, wanted))
         });

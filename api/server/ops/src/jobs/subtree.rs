@@ -1,6 +1,6 @@
 //! Starts copies, moves, deletions and purges, and waits for those that become jobs.
 
-use node_base::{Duration, JobId, backoff, feature};
+use node_base::{Duration, JobId, backoff};
 use raft_meta::command::job::Subtree;
 use raft_meta::command::{ItemCommand, SubtreeOperation, SubtreeOutput};
 use raft_meta::outcome::{ItemView, ResourceKind};
@@ -52,8 +52,8 @@ impl<T> Execution<T> {
 }
 
 impl JobOps<'_> {
-    /// Proposes an operation on a subtree. Jobs need feature level 2 and a signed-in user;
-    /// otherwise this proposes the single command, with its size limit.
+    /// Proposes an operation on a subtree. Jobs need a signed-in user; otherwise this proposes the
+    /// single command, with its size limit.
     pub(crate) async fn propose_subtree(
         self,
         call: &Call,
@@ -62,10 +62,7 @@ impl JobOps<'_> {
     ) -> Result<SubtreeOutput, OpError> {
         let is_always_small = matches!(operation.item(), ItemId::File(_))
             && !matches!(operation, SubtreeOperation::Move { .. });
-        if !is_always_small
-            && call.actor.as_user().is_some()
-            && self.ops.read_local(query::level::active).await? >= feature::JOBS
-        {
+        if !is_always_small && call.actor.as_user().is_some() {
             let idempotency_key =
                 call.idempotency_key.clone().filter(|_| completion == Completion::Wait);
             let command = Subtree { operation, rows: self.job_step_rows(), idempotency_key };

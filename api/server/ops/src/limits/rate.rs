@@ -10,9 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
 
-use node_base::{Duration, NodeId, TenantId, Timestamp, UserId, feature};
+use node_base::{Duration, NodeId, TenantId, Timestamp, UserId};
 use node_world::{Peer, World};
-use raft_meta::query::level;
 use raft_meta::table::budget::RateLimits;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, watch};
@@ -108,7 +107,6 @@ struct State {
     keys: BTreeMap<RateKey, Usage>,
     /// The keys to send in the next message.
     due: BTreeSet<RateKey>,
-    /// Empty below feature level 2, whose nodes could not read the messages.
     peers: Vec<Peer>,
     unresponsive: BTreeSet<NodeId>,
     swept_at: u64,
@@ -279,23 +277,15 @@ impl LimitOps<'_> {
 }
 
 /// Updates the list of peers, and now and then drops the windows that have become empty.
-pub(super) async fn update_peers(ops: &Ops) -> Result<(), OpError> {
+pub(super) fn update_peers(ops: &Ops) {
     let mut peers = ops.raft.status().members;
     peers.retain(|peer| peer.node != ops.node);
-    let is_known = !lock(&ops.state::<Limits>().rate.state).peers.is_empty();
-    if !peers.is_empty()
-        && !is_known
-        && ops.read_local(level::active).await? < feature::SHARED_RATE_LIMITS
-    {
-        peers.clear();
-    }
     let (mut state, Now(now, _)) = (lock(&ops.state::<Limits>().rate.state), Now::of(&ops.world));
     state.peers = peers;
     if now >= state.swept_at + WINDOW_SECONDS / 4 {
         state.swept_at = now;
         state.keys.retain(|_, usage| usage.window.advance(now) > 0);
     }
-    Ok(())
 }
 
 /// Receives the peers' units, and sends this node's whenever some are due.

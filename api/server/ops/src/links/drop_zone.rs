@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use node_base::{Name, Sha256, Timestamp, feature};
+use node_base::{Name, Sha256, Timestamp};
 use raft::Consistency;
 use raft_meta::command::link::DropFolder;
 use raft_meta::command::{FileDestination, ParentRef};
@@ -94,16 +94,9 @@ impl DropZone {
     }
 
     /// Makes the request safe to repeat with this key: it stores no file or folder twice.
-    ///
-    /// # Errors
-    /// If the metadata store cannot be read.
-    pub async fn set_idempotency_key(&mut self, key: &str) -> Result<(), OpError> {
+    pub fn set_idempotency_key(&mut self, key: &str) {
         self.set_batch(key.to_owned());
-        // Raft proposes a command with a key again, which a lower level would apply twice.
-        let level = self.visit.ops.read_local(query::level::active).await?;
-        self.retry_key =
-            (level >= feature::LINK_SENDERS).then(|| node_base::sha256(key.as_bytes()));
-        Ok(())
+        self.retry_key = Some(node_base::sha256(key.as_bytes()));
     }
 
     /// Returns the call that commits the request's next file.
@@ -142,13 +135,10 @@ impl DropZone {
         let visit = &self.visit;
         visit.logged(check_folders(&visit.state, &path).map_err(OpError::from))?;
         let command = DropFolder { batch: self.batch(), path: path.clone() };
-        let place = match Box::pin(visit.ops.propose(&visit.call, command)).await {
-            // During an upgrade, files are still received, without their folders.
-            Err(OpError::Refused(Refusal::LevelTooLow { .. })) => self.root(),
-            made => match visit.logged(made)?.id {
-                ItemId::Folder(folder) => ParentRef { parent: Some(folder), ..self.root() },
-                ItemId::File(_) => self.root(),
-            },
+        let made = Box::pin(visit.ops.propose(&visit.call, command)).await;
+        let place = match visit.logged(made)?.id {
+            ItemId::Folder(folder) => ParentRef { parent: Some(folder), ..self.root() },
+            ItemId::File(_) => self.root(),
         };
         self.last_folder = Some((path, place));
         Ok(place)

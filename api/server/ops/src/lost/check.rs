@@ -14,11 +14,11 @@ use chunkstore::ChunkKey;
 use node_base::limits::STRIPE_MIN;
 use node_base::{Duration, Sha256, TenantId};
 use node_world::Instant;
-use raft_meta::command::maintenance::{DropLostResults, FinishContentCheck, StartContentCheck};
+use raft_meta::command::maintenance::{DropLostResults, FinishContentCheck};
 use raft_meta::query::chunk;
 use raft_meta::query::lost::{self, ResultKey};
 use raft_meta::table::chunk::Chunk;
-use raft_meta::{Reader, Refusal, TableError};
+use raft_meta::{Reader, TableError};
 
 use super::{ChunkHealth, Record, examine};
 use crate::call::Ops;
@@ -130,14 +130,6 @@ async fn check_records(ops: &Ops, records: &[Record]) -> Result<Option<u64>, OpE
         }
     }
     Ok(Some(lost))
-}
-
-/// Requests a cluster-wide check and returns its id, or `None` below feature level 4.
-pub(crate) async fn start(ops: &Ops) -> Result<Option<u64>, OpError> {
-    match ops.propose_as_node(StartContentCheck {}).await {
-        Err(OpError::Refused(Refusal::LevelTooLow { .. })) => Ok(None),
-        result => result.map(Some),
-    }
 }
 
 /// Set from the discovery of a missing pack file until the repair scans have counted its shards.
@@ -303,11 +295,7 @@ impl Checker {
             let after = self.results.current.clone();
             let mut page = self.ops.read_local(move |tables| lost::results(tables, after)).await?;
             if !page.results.is_empty() {
-                match self.ops.propose_as_node(DropLostResults { results: page.results }).await {
-                    Ok(_) => {}
-                    Err(OpError::Refused(Refusal::LevelTooLow { .. })) => page.next = None,
-                    Err(error) => return Err(error),
-                }
+                self.ops.propose_as_node(DropLostResults { results: page.results }).await?;
             }
             self.results.end(self.ops.world.now());
             self.results.current = page.next;

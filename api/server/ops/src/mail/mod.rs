@@ -16,10 +16,10 @@ mod text;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use node_base::{Duration, Timestamp, backoff, feature};
+use node_base::{Duration, Timestamp, backoff};
 use node_world::{BoxFuture, Instant};
 use raft_meta::command::mail::SetSender;
-use raft_meta::query::{level, mail};
+use raft_meta::query::mail;
 use raft_meta::table::mail::MailTotals;
 
 use crate::call::Ops;
@@ -179,7 +179,7 @@ impl<'a> MailOps<'a> {
     }
 }
 
-/// Keeps this node's registration current: it has to wait for a quorum and for feature level 2.
+/// Keeps this node's registration current: it has to wait for a quorum.
 pub(crate) async fn run(ops: Ops) {
     loop {
         ops.world.sleep(ROUND).await;
@@ -196,7 +196,7 @@ async fn register(ops: &Ops) {
         let read = ops.read_local(move |tables| {
             let is_due = mail::is_sender(tables, node)? != is_configured;
             let leader_sends = leader.map(|leader| mail::is_sender(tables, leader)).transpose()?;
-            Ok((is_due && level::active(tables)? >= feature::MAIL_SENDERS, leader_sends))
+            Ok((is_due, leader_sends))
         });
         let (is_due, leader_sends) = read.await?;
         if !is_configured {

@@ -4,13 +4,13 @@ use std::fmt::Display;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
 
-use node_base::{Duration, TenantId, feature};
+use node_base::{Duration, TenantId};
 use node_world::BoxFuture;
 use raft_meta::command::mail::SetServer;
+use raft_meta::field;
 use raft_meta::mail_server::MailServer;
 use raft_meta::query::{self, mail};
 use raft_meta::secret::SealedSecret;
-use raft_meta::{Refusal, field};
 
 use super::{
     DeliveryError, DeliveryErrorKind, MailOps, MailState, MailTransport, Mailer, OutgoingMail, text,
@@ -115,10 +115,6 @@ impl MailOps<'_> {
         recipient: &str,
     ) -> Result<(), OpError> {
         let status = self.server_status(call).await?;
-        let active = self.ops.read_local(query::level::active).await?;
-        if active < feature::MAIL_SERVER {
-            return Err(Refusal::LevelTooLow { needed: feature::MAIL_SERVER, active }.into());
-        }
         if status.is_overridden {
             let rule = "a node has [mail] settings, which take precedence; change or remove those";
             return Err(invalid("server", rule));

@@ -13,10 +13,9 @@ use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use futures_util::future::join_all;
-use node_base::{Duration, NodeId, feature};
+use node_base::{Duration, NodeId};
 use node_world::{BoxFuture, Instant};
 use raft::SpaceLevel;
-use raft_meta::query::level;
 
 pub use self::kind::{ProblemKind, Severity};
 use crate::call::Ops;
@@ -212,12 +211,10 @@ impl<'a> ProblemOps<'a> {
     /// If this node's metadata cannot be read.
     pub async fn of_cluster(self) -> Result<Vec<Problem>, OpError> {
         let now = self.ops.world.wall();
-        let read = self.ops.read_local(move |tables| {
-            Ok((limit(replicated::problems(tables, now)?), level::active(tables)?))
-        });
-        let (mut found, level) = read.await?;
+        let read = self.ops.read_local(move |tables| replicated::problems(tables, now));
+        let mut found = limit(read.await?);
         let mut peers = self.ops.raft.status().members;
-        peers.retain(|peer| peer.node != self.ops.node && level >= feature::PEER_PROBLEMS);
+        peers.retain(|peer| peer.node != self.ops.node);
         let requests = peers.into_iter().map(|peer| {
             let (node, request) = (peer.node, self.ops.raft.request_report(peer, REPORT_TIMEOUT));
             async move { (node, request.await.and_then(|bytes| decode(&bytes))) }

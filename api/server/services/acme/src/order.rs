@@ -11,11 +11,11 @@ use api_ops::meta::command::certificate::{
     StoreCertificate,
 };
 use api_ops::meta::command::{JobLease, JobReport, LeaseStatus};
-use api_ops::meta::query::{certificate, level, restore};
+use api_ops::meta::query::{certificate, restore};
 use api_ops::meta::table::certificate::{Certificate, OrderFailure, PendingOrder, Site};
 use api_ops::meta::table::restore::Integration;
 use api_ops::meta::{Reader, TableError};
-use node_base::{Duration, Timestamp, feature};
+use node_base::{Duration, Timestamp};
 use serde_json::json;
 
 use crate::client::{Authorization, Order, Session, Status, encode, is_token};
@@ -38,7 +38,6 @@ fn due_site(
 ) -> Result<Option<Site>, TableError> {
     let site = certificate::site(tables, &subject.name)?;
     let is_due = certificate::next_order_at(&site, &subject.directory, now) <= now
-        && level::active(tables)? >= feature::CERTIFICATES
         && !restore::is_paused(tables, Integration::Certificates)?;
     Ok(is_due.then_some(site))
 }
@@ -80,9 +79,8 @@ impl Worker for Acme {
                 Err(error) => {
                     let now = self.ops.world.wall();
                     let failure = Box::new(failure(&site, &self.subject.directory, &error, now));
-                    let is_kept = error.is_transient()
-                        && !failure.count.is_multiple_of(ORDER_ATTEMPTS_MAX)
-                        && self.ops.read_local(level::active).await? >= feature::KEPT_ORDERS;
+                    let is_kept =
+                        error.is_transient() && !failure.count.is_multiple_of(ORDER_ATTEMPTS_MAX);
                     let (error, retry_at) = (&failure.message, failure.retry_at);
                     tracing::warn!(name, error, %retry_at, "cannot obtain the HTTPS certificate");
                     if is_kept {

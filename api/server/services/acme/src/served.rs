@@ -5,11 +5,11 @@ use std::sync::{Arc, PoisonError, RwLock};
 use api_ops::OpError;
 use api_ops::certificate::CertificateSubject;
 use api_ops::loops::LoopMonitor;
-use api_ops::meta::query::{certificate, level, restore};
+use api_ops::meta::query::{certificate, restore};
 use api_ops::meta::table::certificate::{Certificate, Site};
 use api_ops::meta::table::restore::Integration;
 use api_ops::problems::{Problem, ProblemKind};
-use node_base::{Duration, Timestamp, feature};
+use node_base::{Duration, Timestamp};
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 
@@ -73,13 +73,8 @@ async fn refresh(acme: &Acme) -> Result<(), OpError> {
             Some(own) => Some((name, own)),
             None => certificate::newest(tables)?,
         };
-        let obstacle = if restore::is_paused(tables, Integration::Certificates)? {
-            Some("orders are paused after a restore; run `scaidrived resume certificates`")
-        } else if level::active(tables)? < feature::CERTIFICATES {
-            Some("orders wait until every node is upgraded")
-        } else {
-            None
-        };
+        let obstacle = restore::is_paused(tables, Integration::Certificates)?
+            .then_some("orders are paused after a restore; run `scaidrived resume certificates`");
         Ok(Box::new((site, best, obstacle)))
     });
     let (site, best, obstacle) = *read.await?;

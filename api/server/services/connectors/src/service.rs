@@ -19,11 +19,10 @@ use api_ops::meta::query::restore;
 use api_ops::meta::table::connector::{
     Connector, ConnectorKind, IdentityMapping, Run, RunMode, SourcePrincipal, SourceSettings,
 };
-use api_ops::meta::table::level;
 use api_ops::meta::table::restore::Integration;
 use api_ops::secrets::Secrets;
 use api_ops::{Call, OpError, Ops};
-use node_base::{ConnectorId, Duration, JobId, TenantId, feature};
+use node_base::{ConnectorId, Duration, JobId, TenantId};
 
 use crate::identity::Directory;
 use crate::mapping_table::{self, MappingRow};
@@ -273,18 +272,14 @@ impl Connectors {
     ) -> Result<RunMode, OpError> {
         let read = self.0.ops.query(call, move |tables, viewer| {
             let found = connector::run(tables, &connector::get(tables, viewer, kind, id)?, run)?;
-            Ok((found.map_or(0, |run| run.report.held_deletions), level::active(tables)?))
+            Ok(found.map_or(0, |run| run.report.held_deletions))
         });
-        let (held, level) = read.await?;
+        let held = read.await?;
         if held == 0 {
             let message = "is not a run of this connector that held deletions; review its last run";
             return Err(invalid("run_id", message));
         }
-        let files = files.unwrap_or(held);
-        Ok(match level >= feature::CONNECTOR_REVIEWS {
-            true => RunMode::ConfirmListed { files, run },
-            false => RunMode::ConfirmDeletions(files),
-        })
+        Ok(RunMode::ConfirmListed { files: files.unwrap_or(held), run })
     }
 
     /// Returns a page of runs, newest first.

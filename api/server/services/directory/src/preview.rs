@@ -124,8 +124,6 @@ impl<'a> Describer<'a> {
 pub(crate) struct TenantModel {
     pub(crate) names: TakenNames,
     pub(crate) links_existing_groups: bool,
-    /// Whether the feature level allows [`Problem::EmailOfGuest`].
-    pub(crate) reports_guests: bool,
 }
 
 impl TenantModel {
@@ -155,9 +153,7 @@ impl TenantModel {
                 field::email("email", email).map_err(|_| Problem::InvalidValue)?;
                 if line.action == ListedAction::CreateUser {
                     (line.action, line.name) = self.find_account((email, name), ids)?;
-                } else if self.reports_guests
-                    && self.names.users.get(&folded(email)) == Some(&NameHolder::Guest)
-                {
+                } else if self.names.users.get(&folded(email)) == Some(&NameHolder::Guest) {
                     return Err(Problem::EmailOfGuest);
                 }
                 take_name(&mut self.names.users, &line.name, email).ok_or(Problem::EmailTaken)

@@ -119,7 +119,7 @@ impl DirectorySync {
         let view = self.ops.read_local(move |tables| directory_sync::find(tables, user.0)).await?;
         let Some(settings) = view.row.map(|row| row.settings) else { return Ok(()) };
         let level = self.ops.read_local(level::active).await?;
-        if settings.kind != DirectoryKind::ActiveDirectory || level < feature::PASSWORD_RECHECKS {
+        if settings.kind != DirectoryKind::ActiveDirectory {
             return Ok(());
         }
         let key = (user, phc.to_owned(), sha256(password.as_bytes()));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use api_ops::meta::command::directory_sync::{
-    AddListPage, Apply, CHANGES_MAX, Change, NotePasswordStamp, PublishList,
+    AddListPage, Apply, CHANGES_MAX, Change, PublishList,
 };
 use api_ops::meta::query::directory_sign_in::UsedPassword;
 use api_ops::meta::query::directory_sync::{self, LinkedEntries};
@@ -26,8 +26,6 @@ pub(crate) struct SyncRun<'a> {
     pub(crate) tenant: TenantId,
     pub(crate) run: u64,
     pub(crate) mode: SyncMode,
-    /// How many removals the previous run held back.
-    pub(crate) held_before: usize,
     pub(crate) links_existing_groups: bool,
 }
 
@@ -60,27 +58,18 @@ impl SyncRun<'_> {
         mut linked: LinkedEntries,
         sign_outs: Vec<ListedChange>,
     ) -> Result<ReadSummary, OpError> {
-        let Self { ops, tenant, mode, held_before, .. } = *self;
+        let Self { ops, tenant, mode, .. } = *self;
         let level = ops.read_linearizable(level::active).await?;
-        let has_lists = level >= feature::DIRECTORY_REVIEWS;
         let confirmed =
             ops.read_local(move |tables| directory_sync::confirmed(tables, tenant)).await?;
-        let model = Box::pin(self.dry_run_model(level)).await?;
+        let model = Box::pin(self.dry_run_model()).await?;
         if model.is_none() && !confirmed.is_empty() {
             (source, linked) = Box::pin(self.relink(source, linked, confirmed.clone())).await?;
         }
-        let integrations = Box::pin(self.read_integrations(level)).await?;
+        let integrations = Box::pin(self.read_integrations()).await?;
         let compare = move || {
-            let relinks =
-                if has_lists { Relinks::find(&source, &linked) } else { Relinks::default() };
+            let relinks = Relinks::find(&source, &linked);
             let mut plan = plan::entries(&source, &linked, &relinks, &confirmed);
-            // Until all nodes are upgraded, only the number of held removals is stored.
-            if !has_lists
-                && mode == SyncMode::ConfirmRemovals
-                && plan.held_removals.len() <= held_before
-            {
-                plan.changes.append(&mut plan.held_removals);
-            }
             let describer = Describer::new(&source, &linked);
             let held = integrations.annotate(describer.list(&plan.held_removals));
             let mut lists = vec![
@@ -95,9 +84,7 @@ impl SyncRun<'_> {
                 planned.extend(sign_outs);
                 lists.push(NewList::new(ListKind::Planned, planned));
             }
-            if has_lists {
-                plan.keep_denials(&source, &linked);
-            }
+            plan.keep_denials(&source, &linked);
             (plan, lists, source, integrations)
         };
         let (plan, lists, source, integrations) = Box::pin(ops.world.blocking(compare)).await;
@@ -116,10 +103,8 @@ impl SyncRun<'_> {
             let changes = ops.world.blocking(move || plan::new_memberships(&source, &linked)).await;
             self.commit(&changes).await?;
         }
-        if has_lists {
-            for list in lists {
-                Box::pin(self.publish(list)).await?;
-            }
+        for list in lists {
+            Box::pin(self.publish(list)).await?;
         }
         Ok(summary)
     }
@@ -131,21 +116,17 @@ impl SyncRun<'_> {
         self.commit(&new.collect::<Vec<_>>()).await
     }
 
-    async fn dry_run_model(&self, level: u32) -> Result<Option<TenantModel>, OpError> {
+    async fn dry_run_model(&self) -> Result<Option<TenantModel>, OpError> {
         let Self { ops, tenant, mode, links_existing_groups, .. } = *self;
         if mode != SyncMode::DryRun {
             return Ok(None);
         }
         let names =
             ops.read_local(move |tables| directory_sync::taken_names(tables, tenant)).await?;
-        let reports_guests = level >= feature::GUEST_ADDRESS_REPORTS;
-        Ok(Some(TenantModel { names, links_existing_groups, reports_guests }))
+        Ok(Some(TenantModel { names, links_existing_groups }))
     }
 
-    async fn read_integrations(&self, level: u32) -> Result<Integrations, OpError> {
-        if level < feature::DIRECTORY_EFFECTS {
-            return Ok(Integrations::default());
-        }
+    async fn read_integrations(&self) -> Result<Integrations, OpError> {
         let (tenant, now) = (self.tenant, self.ops.world.wall());
         let running = self.ops.read_local(move |tables| running_integrations(tables, now, tenant));
         Ok(Integrations::new(running.await?))
@@ -159,12 +140,11 @@ impl SyncRun<'_> {
         source: &Snapshot,
         linked: &LinkedEntries,
     ) -> Result<Vec<ListedChange>, OpError> {
-        let is_reported = self.ops.read_local(level::active).await? >= feature::DIRECTORY_EFFECTS;
         let (mut lines, mut changes) = (Vec::new(), Vec::new());
         for password in used {
             let stamp = source.password_stamps.get(&password.guid).copied();
             if self.mode == SyncMode::DryRun {
-                let is_listed = is_reported && password.is_ended_by(stamp);
+                let is_listed = password.is_ended_by(stamp);
                 let user = linked.users.get(&password.guid).filter(|_| is_listed);
                 lines.extend(user.map(|user| ListedChange {
                     key: None,
@@ -174,11 +154,7 @@ impl SyncRun<'_> {
                 }));
             } else if password.is_outdated(stamp) {
                 let UsedPassword { user, phc: old_phc, .. } = password;
-                if is_reported {
-                    changes.push(Change::NotePassword { user: user.1, old_phc, stamp });
-                } else {
-                    self.ops.propose_as_node(NotePasswordStamp { user, old_phc, stamp }).await?;
-                }
+                changes.push(Change::NotePassword { user: user.1, old_phc, stamp });
             }
         }
         self.commit(&changes).await?;

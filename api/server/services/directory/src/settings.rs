@@ -3,12 +3,12 @@
 use api_egress::{EgressError, TrustedRoots};
 use api_ops::meta::command::directory_sync::{Configure, ConfigurePrivate};
 use api_ops::meta::outcome::Invalid;
-use api_ops::meta::query::{directory_sync, level};
+use api_ops::meta::query::directory_sync;
 use api_ops::meta::table::directory_sync::DirectorySettings;
 use api_ops::meta::table::people::AdminRole;
 use api_ops::meta::{Refusal, Scope};
 use api_ops::{Call, OpError};
-use node_base::{Duration, feature};
+use node_base::Duration;
 
 use crate::DirectorySync;
 use crate::ldap::Endpoint;
@@ -45,8 +45,6 @@ impl DirectorySync {
             directory_sync::get(tables, viewer)
         });
         let old = old.await?;
-        let allows_private = allows_private
-            && self.ops.read_local(level::active).await? >= feature::DIRECTORY_SIGN_IN;
         let is_same = old.row.as_ref().is_some_and(|row| row.settings.url == settings.url);
         let client = self.client(allows_private || (old.is_private && is_same));
         check(&settings)?;

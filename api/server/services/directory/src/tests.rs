@@ -387,7 +387,7 @@ fn a_dry_run_shows_what_happens_to_the_holder_of_an_address() {
         let names = TakenNames { users: [("a@x".into(), holder)].into(), ..Default::default() };
         let (ids, email, name) = (EntryIds::default(), "A@x".into(), "a".into());
         let changes = &mut [Change::AddUser { ids, email, name, is_active }];
-        let tenant = TenantModel { names, links_existing_groups: false, reports_guests: true };
+        let tenant = TenantModel { names, links_existing_groups: false };
         let listed = Describer::new(&source, &linked).dry_run(changes, tenant);
         assert_eq!(listed.iter().map(|line| line.action).collect::<Vec<_>>(), expected);
     }
@@ -404,7 +404,7 @@ fn a_dry_run_links_a_suspended_account_only_to_an_entry_with_its_name() {
         };
         let (ids, email, name) = (EntryIds::default(), "a@x".into(), name.into());
         let changes = &mut [Change::AddUser { ids, email, name, is_active: true }];
-        let tenant = TenantModel { names, links_existing_groups: false, reports_guests: true };
+        let tenant = TenantModel { names, links_existing_groups: false };
         assert_eq!(Describer::new(&source, &linked).dry_run(changes, tenant).len(), lines);
     }
 }

@@ -107,7 +107,6 @@ impl DirectorySync {
             tenant,
             run,
             mode: report.mode,
-            held_before: view.state.last.map_or(0, |last| last.found.held_removals as usize),
             links_existing_groups: row.settings.link_existing_groups,
         };
         let used = self.ops.read_local(move |tables| used_passwords(tables, tenant)).await?;

@@ -6,12 +6,12 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use api_ops::meta::Refusal;
 use api_ops::meta::command::vectorization::{CreateProvider, DeleteProvider, UpdateProvider};
 use api_ops::meta::outcome::Invalid;
-use api_ops::meta::query::{level, vectorization};
+use api_ops::meta::query::vectorization;
 use api_ops::meta::table::vectorization::{Provider, ProviderKind};
 use api_ops::secrets::Secrets;
 use api_ops::{Call, OpError, Ops};
 use api_search_types::{self as embed, ApiKey, Embed, EmbedError, EmbedderFactory, ProviderConfig};
-use node_base::{ProviderId, TenantId, Timestamp, feature};
+use node_base::{ProviderId, TenantId, Timestamp};
 
 pub use api_egress::EgressPolicy;
 pub use api_search_types::{EmbedSettings, Health as ProviderHealth, HealthState};
@@ -119,7 +119,7 @@ impl Providers {
             endpoint: None,
             region: None,
             api_key: None,
-            model: self.default_model(kind).await?.to_owned(),
+            model: self.default_model(kind).to_owned(),
             dimension: 0,
             max_tokens_per_request: None,
             is_default: false,
@@ -151,17 +151,11 @@ impl Providers {
         Ok(())
     }
 
-    async fn default_model(&self, kind: ProviderKind) -> Result<&'static str, OpError> {
-        Ok(match (kind, self.embedders()) {
-            (ProviderKind::Local, _) if self.has_older_nodes().await? => embed::ENGLISH_MODEL,
+    fn default_model(&self, kind: ProviderKind) -> &'static str {
+        match (kind, self.embedders()) {
             (ProviderKind::Local, Ok(embedders)) => embedders.default_local_model(),
             _ => embed_kind(kind).default_model().unwrap_or_default(),
-        })
-    }
-
-    /// Returns whether a node may lack the multilingual model.
-    async fn has_older_nodes(&self) -> Result<bool, OpError> {
-        Ok(self.0.ops.read_local(level::active).await? < feature::MULTILINGUAL_MODEL)
+        }
     }
 
     /// Returns the validated row that results from a change, with its key encrypted.
@@ -193,10 +187,6 @@ impl Providers {
         // A provider can still be renamed after its address was forbidden or its key was lost.
         if is_same_model && !is_moved && change.api_key.is_none() {
             return Ok(row);
-        }
-        let is_multilingual = row.kind == ProviderKind::Local && row.model == embed::DEFAULT_MODEL;
-        if is_multilingual && self.has_older_nodes().await? {
-            return Err(invalid("model", "is available once all nodes are upgraded"));
         }
         let api_key = match change.api_key {
             Some(key) => {

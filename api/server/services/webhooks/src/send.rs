@@ -4,11 +4,10 @@ use std::sync::PoisonError;
 
 use api_egress::header::{HeaderMap, HeaderValue, LOCATION};
 use api_egress::{ClientIdentity, EgressClient, Method, Request, Response, TrustedRoots, Url};
-use api_ops::meta::query::{level, restore};
+use api_ops::meta::query::restore;
 use api_ops::meta::table::audit::Event;
 use api_ops::meta::table::webhook::{Attempt, Webhook, WebhookKey, WebhookKind};
-use api_ops::problems::{Problem, ProblemKind};
-use node_base::{Duration, TenantId, feature};
+use node_base::{Duration, TenantId};
 use serde_json::json;
 
 use crate::Webhooks;
@@ -56,6 +55,13 @@ pub(crate) fn parse_url(kind: WebhookKind, text: &str) -> Result<Url, &'static s
         _ => {}
     }
     Ok(url)
+}
+
+/// Logs the event of a failed attempt that will not be repeated.
+pub(crate) fn log_set_aside((tenant, webhook): WebhookKey, attempt: &Attempt) {
+    // The receiver's error can quote file names, which are for the tenant alone.
+    let Attempt { number, action, response_status: status, .. } = attempt;
+    tracing::warn!(%tenant, %webhook, number, %action, ?status, "set an audit event aside");
 }
 
 impl Webhooks {
@@ -165,42 +171,6 @@ impl Webhooks {
         let post = request(row.kind, url, Message { headers, body: elastic::index_definition() });
         let put = Request { method: Method::PUT, timeout: WEBHOOK_TIMEOUT, ..post.ok()? };
         self.client(row).ok()?.send_once(put).await.ok().map(drop)
-    }
-
-    /// Names the event of a failed attempt that will not be repeated.
-    pub(crate) async fn report_set_aside(
-        &self,
-        key: WebhookKey,
-        row: &Webhook,
-        attempt: &Attempt,
-        result: &str,
-    ) {
-        let ((tenant, webhook), Attempt { number, action, .. }) = (key, attempt);
-        let noun = if row.kind.is_sink() { "SIEM sink" } else { "webhook" };
-        // The receiver's error can quote file names, which are for the tenant alone.
-        let status = attempt.response_status;
-        tracing::warn!(%tenant, %webhook, number, %action, ?status, "set an audit event aside");
-        // From this level on, the status has it from the stored list.
-        if self
-            .0
-            .ops
-            .read_local(level::active)
-            .await
-            .is_ok_and(|it| it >= feature::SET_ASIDE_EVENTS)
-        {
-            return;
-        }
-        let message = format!(
-            "the {noun} '{}' ({webhook}) of tenant {tenant} {result} event {number} ({action})",
-            row.name
-        );
-        let cause = match (status, row.kind) {
-            (Some(200), WebhookKind::Elastic) => "the index rejected it".to_owned(),
-            (Some(status), _) => format!("the server responded with {status}"),
-            (None, _) => attempt.error.clone().unwrap_or_default(),
-        };
-        let problem = Problem::new(ProblemKind::EventSetAside, message).because(cause);
-        self.0.ops.problems().add_for_a_day(problem);
     }
 
     fn client(&self, row: &Webhook) -> Result<EgressClient, &'static str> {

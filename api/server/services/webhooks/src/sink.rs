@@ -32,7 +32,6 @@ struct Batch<'a> {
     key: WebhookKey,
     row: &'a Webhook,
     events: &'a [(u64, Event)],
-    can_set_aside: bool,
     /// Whether the sink has failed [`LASTING_FAILURES_MIN`] times.
     keeps_failing: bool,
     /// Whether the sink has accepted an event that was sent ahead.
@@ -46,7 +45,6 @@ impl Webhooks {
         key: WebhookKey,
         row: &Webhook,
         events: &[(u64, Event)],
-        can_set_aside: bool,
     ) -> SentBatch {
         let read = self.0.ops.read_local(move |tables| table::get::<WebhookCursors>(tables, &key));
         let cursor = read.await.ok().flatten().unwrap_or_default();
@@ -55,9 +53,7 @@ impl Webhooks {
         }
         let (webhooks, keeps_failing) = (self, cursor.failures >= LASTING_FAILURES_MIN);
         let has_passed_probe = false;
-        Batch { webhooks, key, row, events, can_set_aside, keeps_failing, has_passed_probe }
-            .send_parts()
-            .await
+        Batch { webhooks, key, row, events, keeps_failing, has_passed_probe }.send_parts().await
     }
 }
 
@@ -109,23 +105,18 @@ impl Batch<'_> {
         rejected: Attempt,
     ) -> (Attempt, Option<Retry>) {
         let (reduced, is_reduced_rejected) = self.attempt(event, Details::Omitted).await;
-        let result = if reduced.error.is_none() {
-            "accepted only a reduced copy of"
-        } else if is_reduced_rejected && self.accepts_event_after(rejected.number).await {
-            "never accepted"
-        } else {
+        let is_event_at_fault = reduced.error.is_none()
+            || is_reduced_rejected && self.accepts_event_after(rejected.number).await;
+        if !is_event_at_fault {
             return (rejected, None);
-        };
+        }
         // The destination may have recovered between the requests.
         let (mut repeated, is_rejected) = self.attempt(event, Details::Included).await;
         let has_crashed = |attempt: &Attempt| attempt.response_status == Some(500);
         if !is_rejected || has_crashed(&repeated) && !has_crashed(&rejected) {
             return (repeated, None);
         }
-        self.webhooks.report_set_aside(self.key, self.row, &repeated, result).await;
-        if !self.can_set_aside {
-            return (reduced, None);
-        }
+        crate::send::log_set_aside(self.key, &repeated);
         if reduced.error.is_none() {
             repeated.error =
                 repeated.error.map(|reason| format!("only a reduced copy was accepted: {reason}"));
@@ -135,7 +126,7 @@ impl Batch<'_> {
 
     /// Sends later events ahead until one is accepted. That one is sent again in its turn.
     async fn accepts_event_after(&mut self, number: u64) -> bool {
-        if !self.can_set_aside || !self.keeps_failing {
+        if !self.keeps_failing {
             return false;
         }
         let (events, mut actions) = (self.events, BTreeSet::new());

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use api_ops::OpError;
 use api_ops::jobs::{HeldJob, Worker};
-use api_ops::meta::command::webhook::{Settle, SettleDeferred};
+use api_ops::meta::command::webhook::SettleDeferred;
 use api_ops::meta::command::{JobReport, LeaseStatus};
 use api_ops::meta::query::webhook::{self, DueEvent, Round};
 use api_ops::meta::table::webhook::{Attempt, Cursor, Retry, Webhook, WebhookKey};
@@ -102,7 +102,7 @@ impl Webhooks {
                 tracing::info!(%tenant, %webhook, %error, "cannot deliver audit events");
             }
             // Giving up here would send the events again.
-            while let Err(error) = self.settle(settle.clone()).boxed().await {
+            while let Err(error) = self.0.ops.propose_as_node(settle.clone()).boxed().await {
                 if !matches!(error, OpError::Unavailable { .. } | OpError::Unknown) {
                     return Err(error);
                 }
@@ -115,30 +115,20 @@ impl Webhooks {
         }
     }
 
-    /// Records a round, with a command of feature level 2 if that is enough.
-    async fn settle(&self, results: SettleDeferred) -> Result<(), OpError> {
-        if !results.waiting.is_empty() {
-            return self.0.ops.propose_as_node(results).await;
-        }
-        let SettleDeferred { key, round, after, attempts, obsolete, .. } = results;
-        self.0.ops.propose_as_node(Settle { key, round, after, attempts, obsolete }).await
-    }
-
     /// Sends a round's events, and returns the command that records the results.
     async fn send_round(&self, key: WebhookKey, planned: Round) -> SettleDeferred {
-        let Round { row, round, mut after, events, obsolete, can_set_aside, is_crowded, .. } =
-            planned;
+        let Round { row, round, mut after, events, obsolete, is_crowded, .. } = planned;
         let (batch, singles): (Vec<_>, Vec<_>) =
             events.into_iter().partition(|due| row.kind.is_sink() && due.retry.is_none());
         let mut sending = Vec::new();
         for due in singles {
-            sending.push(self.send_event(key, &row, due, can_set_aside && is_crowded).boxed());
+            sending.push(self.send_event(key, &row, due, is_crowded).boxed());
         }
         let mut attempts: Vec<_> =
             stream::iter(sending).buffer_unordered(REQUESTS_MAX).collect().await;
         if !batch.is_empty() {
             let events: Vec<_> = batch.into_iter().map(|due| (due.number, due.event)).collect();
-            let sent = self.send_batch(key, &row, &events, can_set_aside).boxed().await;
+            let sent = self.send_batch(key, &row, &events).boxed().await;
             attempts.extend(sent.attempts);
             after = sent.stopped_after.unwrap_or(after);
         }
@@ -163,7 +153,7 @@ impl Webhooks {
             it == Retry::FINAL || Cursor::default().retry_due_at(next).is_none()
         });
         if is_last && attempt.error.is_some() {
-            self.report_set_aside(key, row, &attempt, "never accepted").await;
+            crate::send::log_set_aside(key, &attempt);
         }
         (attempt, earlier)
     }

@@ -10,8 +10,6 @@ export const peopleText = {
   guestsSee:
     'Gäste sehen die aktuellen Dateien mit Tags und Attributen sowie alle künftigen ' +
     'Versionen, Kommentare und Löschungen.',
-  guestsSeeHistory:
-    'Gäste sehen auch Tags, Attribute, frühere Versionen, Kommentare und gelöschte ' + 'Elemente.',
   includeHistory: 'Frühere Versionen, Kommentare und gelöschte Elemente einschließen',
   seesHistory: 'Sieht frühere Versionen, Kommentare und gelöschte Elemente',
   showHistory: 'Früheren Verlauf einschließen',
@@ -20,7 +18,6 @@ export const peopleText = {
     `Die Rolle „${role}“ wirkt nicht: ${name} hat auf anderem Weg mehr Zugriff, etwa über den` +
     ' Teamordner oder eine Gruppe.',
   effective: (access: string) => `Effektiver Zugriff: ${access}`,
-  awaitsUpgrade: 'Sie können den Zugriff hier ändern, sobald alle Server aktualisiert sind.',
   hasDenials: 'Hier gelten auch Verweigern-Einträge. Siehe „Erweitert“.',
   otherLinks: 'Links anderer Personen und Links auf übergeordnete Ordner zählen mit.',
   onlyFor: (list: string) => `Er funktioniert nur für ${list}.`,

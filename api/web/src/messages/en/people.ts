@@ -9,8 +9,6 @@ export const peopleText = {
   guestsSee:
     'Guests see the current files with their tags and attributes, and all versions, ' +
     'comments and deletions from now on.',
-  guestsSeeHistory:
-    'Guests also see tags, attributes, earlier versions, comments and deleted items.',
   includeHistory: 'Include earlier versions, comments and deleted items',
   seesHistory: 'Sees earlier versions, comments and deleted items',
   showHistory: 'Include earlier history',
@@ -19,7 +17,6 @@ export const peopleText = {
     `The role “${role}” has no effect: ${name} has more access in another way, such as ` +
     'through the team folder or a group.',
   effective: (access: string) => `Effective access: ${access}`,
-  awaitsUpgrade: 'You can change access here once all servers are upgraded.',
   hasDenials: 'Deny entries also apply here. See Advanced.',
   otherLinks: 'Other people’s links and links to folders above count too.',
   onlyFor: (list: string) => `It works only for ${list}.`,

@@ -10,9 +10,6 @@ export const peopleText = {
   guestsSee:
     'Los invitados ven los archivos actuales con sus etiquetas y atributos, y las ' +
     'versiones, comentarios y eliminaciones a partir de ahora.',
-  guestsSeeHistory:
-    'Los invitados ven también etiquetas, atributos, versiones anteriores, comentarios y ' +
-    'elementos eliminados.',
   includeHistory: 'Incluir versiones anteriores, comentarios y elementos eliminados',
   seesHistory: 'Ve versiones anteriores, comentarios y elementos eliminados',
   showHistory: 'Incluir el historial anterior',
@@ -22,7 +19,6 @@ export const peopleText = {
     `carpeta de equipo` +
     ' o un grupo.',
   effective: (access: string) => `Acceso efectivo: ${access}`,
-  awaitsUpgrade: 'Podrás cambiar el acceso aquí cuando todos los servidores estén actualizados.',
   hasDenials: 'También se aplican entradas de denegación. Consulta Avanzado.',
   otherLinks: 'También cuentan los enlaces de otras personas y los de carpetas superiores.',
   onlyFor: (list: string) => `Solo funciona para ${list}.`,

@@ -11,9 +11,6 @@ export const peopleText = {
   guestsSee:
     'Les invités voient les fichiers actuels, leurs étiquettes et attributs, ainsi que les ' +
     'versions, commentaires et suppressions à venir.',
-  guestsSeeHistory:
-    'Les invités voient aussi les étiquettes, attributs, versions antérieures, commentaires' +
-    ' et éléments supprimés.',
   includeHistory: 'Inclure les versions antérieures, commentaires et éléments supprimés',
   seesHistory: 'Voit les versions antérieures, commentaires et éléments supprimés',
   showHistory: 'Inclure l’historique antérieur',
@@ -22,7 +19,6 @@ export const peopleText = {
     `Le rôle «\u00a0${role}\u00a0» est sans effet\u00a0: ${name} a un accès plus large, ` +
     'par exemple par le dossier d’équipe ou un groupe.',
   effective: (access: string) => `Accès effectif\u00a0: ${access}`,
-  awaitsUpgrade: 'Vous pourrez modifier l’accès ici une fois tous les serveurs mis à jour.',
   hasDenials: 'Des entrées de refus s’appliquent aussi. Voir Avancé.',
   otherLinks: 'Les liens d’autres personnes et ceux des dossiers parents comptent aussi.',
   onlyFor: (list: string) => `Il ne fonctionne que pour ${list}.`,

@@ -10,8 +10,6 @@ export const peopleText = {
   guestsSee:
     'Gasten zien de huidige bestanden met tags en kenmerken, en alle versies, opmerkingen ' +
     'en verwijderingen vanaf nu.',
-  guestsSeeHistory:
-    'Gasten zien ook tags, kenmerken, eerdere versies, opmerkingen en verwijderde items.',
   includeHistory: 'Eerdere versies, opmerkingen en verwijderde items meenemen',
   seesHistory: 'Ziet eerdere versies, opmerkingen en verwijderde items',
   showHistory: 'Eerdere geschiedenis tonen',
@@ -20,7 +18,6 @@ export const peopleText = {
     `De rol ‘${role}’ heeft geen effect: ${name} heeft op een andere manier meer toegang, ` +
     'zoals via de teammap of een groep.',
   effective: (access: string) => `Effectieve toegang: ${access}`,
-  awaitsUpgrade: 'Je kunt de toegang hier wijzigen zodra alle servers zijn bijgewerkt.',
   hasDenials: 'Hier gelden ook weigerregels. Zie Geavanceerd.',
   otherLinks: 'Links van anderen en links naar bovenliggende mappen tellen ook mee.',
   onlyFor: (list: string) => `Hij werkt alleen voor ${list}.`,

@@ -1,5 +1,5 @@
 use node_base::{Duration, FileId, TenantId};
-use raft_meta::query::dav::{children, displaced_file};
+use raft_meta::query::dav::children;
 use raft_schema::caller::Caller;
 use raft_schema::command::dav::{DavCommand, PropertyPatch};
 use raft_schema::command::{Command, FileDestination, ItemCommand, MaintenanceCommand};
@@ -54,15 +54,8 @@ fn a_document_that_was_renamed_to_a_backup_is_moved_back() {
     let mut tree = Tree::new();
     let (target, source) = (tree.file(None, "a.docx", 0), tree.file(None, "new.tmp", 1));
     let (root, ann) = (tree.place(None), tree.fixture.ann);
-    let displaced = |tree: &Tree, user| {
-        displaced_file(&tree.fixture.tables, &tree.viewer(user), root, "a.docx").unwrap()
-    };
-    for (name, expected) in [("b.docx", None), ("a.docx", None), ("~WRL0001.tmp", Some(target))] {
-        let (item, name) = (ItemId::File(target), Some(name.to_owned()));
-        tree.run(ann, ItemCommand::Move { item, to: root, name }).unwrap();
-        assert_eq!(displaced(&tree, ann), expected);
-    }
-    assert_eq!(displaced(&tree, tree.fixture.bob), None);
+    let (item, name) = (ItemId::File(target), Some("~WRL0001.tmp".to_owned()));
+    tree.run(ann, ItemCommand::Move { item, to: root, name }).unwrap();
     let move_back = Some((root, "a.docx".to_owned()));
     run(&mut tree, DavCommand::Overwrite { source, target, keep_source: false, move_back })
         .unwrap();

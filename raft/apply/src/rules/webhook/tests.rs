@@ -232,7 +232,6 @@ fn level_3_lists_no_event() {
     table::put::<ActiveLevels>(&mut fixture.tables, &(), &3).unwrap();
     let key = create(&mut fixture, WebhookKind::Webhook);
     record_events(&mut fixture, 1);
-    assert!(!next_round(&fixture.tables, key, fixture.now).unwrap().unwrap().can_set_aside);
     while let Some(settle) = attempt(&fixture, key, Some("refused")) {
         fixture.run_node(settle).unwrap();
         fixture.pass(Duration::from_secs(86_400));

@@ -6,9 +6,7 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{
-    Permission, PermissionSet, Sha256Hasher, ShareId, TenantId, Timestamp, UserId, feature,
-};
+use node_base::{Permission, PermissionSet, Sha256Hasher, ShareId, TenantId, Timestamp, UserId};
 use raft_schema::chain::Chain;
 use raft_schema::command::ParentRef;
 use raft_schema::outcome::{Refusal, ResourceKind};
@@ -16,7 +14,7 @@ use raft_schema::table::acl::Target;
 use raft_schema::table::change::{Changes, ShareFeeds, TenantFeeds, VisibilityChanges};
 use raft_schema::table::dav::{FolderStamps, ItemProperties, Properties, SharedFolder};
 use raft_schema::table::item::{Body, Children, File, Item, ItemId, ItemState, Items};
-use raft_schema::table::{self, level};
+use raft_schema::table::{self};
 use raft_schema::tables::{Reader, TableError};
 
 use super::mount::{Layout, Mount, Top, fold};
@@ -477,13 +475,8 @@ fn scope(tables: &dyn Reader, viewer: &Viewer, folder: &Chain) -> Result<Scope, 
     let roles = crate::access::roles(tables, viewer, share)?;
     let principals: Vec<_> = viewer.principals().collect();
     let rights = (roles, principals, viewer.bypasses_acls(), viewer.actor().scopes());
-    let mut context = postcard::to_extend(&rights, context)
+    let context = postcard::to_extend(&rights, context)
         .map_err(|_| TableError::Invariant("a viewer's roles cannot be encoded"))?;
-    if level::active(tables)? < feature::FOLDER_STAMPS {
-        // Folders are not stamped yet, so every change of the share counts.
-        let feed = table::get::<ShareFeeds>(tables, &(tenant, share))?.unwrap_or_default();
-        context.extend(feed.last.to_be_bytes());
-    }
     let mut access_changed = 0;
     let ancestors = folder.items.iter().map(|(id, _)| Target::Item(*id));
     for target in ancestors.chain([Target::Share(share)]) {

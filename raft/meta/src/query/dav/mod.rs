@@ -9,10 +9,7 @@ pub mod shared_folder;
 mod token_tree;
 mod tree;
 
-use std::ops::ControlFlow;
-
-use node_base::{Duration, FileId, Permission, ShareId, Timestamp, feature, save_names};
-use raft_schema::table::level;
+use node_base::{Permission, ShareId, Timestamp};
 
 use crate::query;
 
@@ -28,11 +25,9 @@ pub use shared_folder::{SHARED_FOLDER_NAME, SharedItemView, shared_page};
 pub use tree::{SearchScope, TreeEntry, entries, has_portable_names, walk};
 
 use raft_schema::chain::Chain;
-use raft_schema::command::ParentRef;
 use raft_schema::outcome::{QuotaUsage, Refusal, ResourceKind};
 use raft_schema::table;
 use raft_schema::table::acl::Target;
-use raft_schema::table::change::Changes;
 use raft_schema::table::dav::{MultipartUpload, MultipartUploads, UploadParts};
 use raft_schema::table::item::{ChunkRef, ItemId};
 use raft_schema::table::people::{Tenants, Users};
@@ -41,47 +36,6 @@ use raft_schema::tables::{Reader, TableError};
 
 use crate::access::Viewer;
 use crate::query::Denied;
-
-/// How long after renaming a document to a backup name a program may save its new content.
-const SAVE_WINDOW: Duration = Duration::from_secs(600);
-/// How many changes of the share may come in between.
-const SAVE_CHANGES_MAX: usize = 256;
-
-/// Returns the file that the viewer has just renamed from `name` in `folder` to a backup name. Only
-/// a cluster at feature level (protocol version) 2 needs this: later, the state machine recognizes
-/// saves.
-pub fn displaced_file(
-    tables: &dyn Reader,
-    viewer: &Viewer,
-    folder: ParentRef,
-    name: &str,
-) -> Result<Option<FileId>, TableError> {
-    let (mut found, mut seen) = (None, 0);
-    table::scan_back::<Changes>(tables, &(viewer.tenant(), folder.share), &mut |_, change| {
-        seen += 1;
-        if seen > SAVE_CHANGES_MAX || viewer.now().since(change.at) > SAVE_WINDOW {
-            return ControlFlow::Break(());
-        }
-        match (change.target, change.old) {
-            (Target::Item(ItemId::File(file)), Some((parent, old)))
-                if parent == folder.parent && old.as_str() == name =>
-            {
-                found = (change.by == Some(viewer.user())).then_some(file);
-                ControlFlow::Break(())
-            }
-            _ => ControlFlow::Continue(()),
-        }
-    })?;
-    let Some(file) = found else { return Ok(None) };
-    let Some(chain) = Chain::of(tables, viewer.tenant(), ItemId::File(file))? else {
-        return Ok(None);
-    };
-    let mut names = chain.items.iter().map(|(_, item)| item.name.as_str());
-    // macOS moves the document into a temporary folder under its own name.
-    let is_backup = names.next().is_some_and(|new| save_names::is_backup_of(new, name))
-        || names.any(save_names::is_temporary_folder);
-    Ok((is_backup && chain.share_id == folder.share && !chain.is_trashed()).then_some(file))
-}
 
 /// The space that a user has in one share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -212,13 +166,7 @@ pub fn check_part(
     let upload = multipart_upload(tables, viewer, name)?;
     let key = (viewer.tenant(), upload.id, part.replace('\0', "\u{1}"));
     let replaced = table::get::<UploadParts>(tables, &key)?.map_or(0, |part| part.size());
-    let mut staged = upload.bytes;
-    if level::active(tables)? < feature::UPLOAD_EVICTION {
-        // The state machine does not yet discard other uploads to make room.
-        let all = table::all::<MultipartUploads>(tables, &(viewer.tenant(), viewer.user()))?;
-        staged = all.iter().map(|(_, upload)| upload.bytes).sum();
-    }
-    check_space(tables, viewer, None, staged.saturating_sub(replaced).saturating_add(bytes))
+    check_space(tables, viewer, None, upload.bytes.saturating_sub(replaced).saturating_add(bytes))
 }
 
 /// Returns an upload's parts in the order of assembly: by the number that their names start with.

@@ -202,20 +202,11 @@ impl Upload {
     pub(super) async fn finish(
         self,
         request: &DavRequest,
-        mut view: ItemView,
+        view: ItemView,
         checksum: Option<String>,
     ) -> Result<Response, DavError> {
-        let mut status = StatusCode::NO_CONTENT;
-        if let (FileDestination::New { place, name }, ItemId::File(id)) =
-            (self.destination, view.id)
-        {
-            status = StatusCode::CREATED;
-            if let Ok(Some(document)) =
-                request.local_files().finish_level_2_save(id, place, &name).await
-            {
-                view = document;
-            }
-        }
+        let is_new = matches!(self.destination, FileDestination::New { .. });
+        let status = if is_new { StatusCode::CREATED } else { StatusCode::NO_CONTENT };
         let verified = file_of(&view).map(|file| file.checksum);
         if let (Some(text), Some(Checksum::Verified(content))) = (checksum, verified) {
             let checksum = Some(ClientChecksum { content, text });

@@ -88,13 +88,9 @@ async fn inherit_restrictions(
     let predecessor = Some(ItemId::File(request.grant.file));
     let copy = Declaration { parent: source.place.parent, name: name.to_owned(), predecessor };
     let files = state.ops.files(&request.call);
-    match files.declare_predecessors(source.place.share, vec![copy]).await {
-        Ok(statuses) => match statuses[..] {
-            [DeclarationStatus::Restricted | DeclarationStatus::Open] => Ok(()),
-            _ => Err(Refusal::PermissionDenied.into()),
-        },
-        Err(OpError::Refused(Refusal::LevelTooLow { .. })) if !source.has_own_acl => Ok(()),
-        Err(error) => Err(error),
+    match files.declare_predecessors(source.place.share, vec![copy]).await?[..] {
+        [DeclarationStatus::Restricted | DeclarationStatus::Open] => Ok(()),
+        _ => Err(Refusal::PermissionDenied.into()),
     }
 }
 

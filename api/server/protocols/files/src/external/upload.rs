@@ -92,7 +92,7 @@ pub(super) async fn open(
     let mut zone = DropZone::open(visit).map_err(|error| visitor_error(state, error))?;
     // Visitors share a link's keys, so a short one could also be another visitor's.
     if let Some(retry_key) = idempotency_key.filter(|it| it.len() >= *BATCH_BYTES.start()) {
-        zone.set_idempotency_key(retry_key).await.map_err(|error| visitor_error(state, error))?;
+        zone.set_idempotency_key(retry_key);
     }
     Ok(zone)
 }

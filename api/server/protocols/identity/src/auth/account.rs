@@ -2,14 +2,14 @@
 
 use api_http::error::ApiError;
 use api_ops::OpError;
-use api_ops::meta::command::people::{IdentityClaims, Provision, SignIn};
+use api_ops::meta::command::people::{IdentityClaims, SignIn};
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::account_link::{self, Resolution};
 use api_ops::meta::table::credential::ExternalIdentity;
 use api_ops::meta::table::people::AdminRole;
 use api_ops::meta::{Refusal, Scopes, command, query};
 use api_types::v1::error::ErrorCode;
-use node_base::{Duration, Sha256, TenantId, UserId, feature};
+use node_base::{Duration, Sha256, TenantId, UserId};
 
 use super::profile::Profile;
 use super::{Authenticator, VerifiedToken};
@@ -116,10 +116,7 @@ impl Authenticator {
         let account = self.ops.read_local(move |tables| {
             let role = query::people::user(tables, tenant, user)?.and_then(|row| row.admin_role);
             let change = account_link::profile_change(tables, (tenant, user), &compared)?;
-            Ok((
-                role,
-                !change.is_empty() && query::level::active(tables)? >= feature::PROVIDER_PROFILES,
-            ))
+            Ok((role, !change.is_empty()))
         });
         let (role, differs) = account.await?;
         if role > Some(claims.role_max) {
@@ -140,8 +137,7 @@ impl Authenticator {
         let Some(claim) = profile.groups(self.world.wall()).await else { return Ok(()) };
         let (tenant, listed) = (profile.tenant, claim.clone());
         let differs = self.ops.read_local(move |tables| {
-            Ok(query::level::active(tables)? >= feature::CLAIMED_GROUPS
-                && query::credential::claim_differs(tables, (tenant, user), &listed)?)
+            query::credential::claim_differs(tables, (tenant, user), &listed)
         });
         if !differs.await? {
             return Ok(());
@@ -192,15 +188,7 @@ impl Authenticator {
         let email = profile.verified_email().await?;
         profile.provider.require_domain(&email)?;
         let (tenant, claims) = (profile.tenant, self.claims_of(profile));
-        let level = self.ops.read_local(|tables| query::level::active(tables)).await?;
-        let result = if level >= feature::PROVIDER_PROFILES {
-            self.ops.propose_as_node(SignIn { tenant, claims }).await
-        } else {
-            let ExternalIdentity { issuer, subject } = claims.identity;
-            let name = claims.name.unwrap_or_else(|| email.clone());
-            self.ops.propose_as_node(Provision { tenant, issuer, subject, email, name }).await
-        };
-        result.map_err(|error| match error {
+        self.ops.propose_as_node(SignIn { tenant, claims }).await.map_err(|error| match error {
             OpError::Refused(refusal) => sign_in_failure(refusal),
             error => error.into(),
         })

@@ -14,7 +14,7 @@ use api_ops::secrets::UnsealError;
 use api_types::v1::auth::Tokens;
 use api_types::v1::devices::WipeCheck;
 use node_base::limits::CLOCK_SKEW_MAX;
-use node_base::{Duration, SessionId, Sha256, TenantId, Timestamp, feature};
+use node_base::{Duration, SessionId, Sha256, TenantId, Timestamp};
 
 use super::Authenticator;
 use crate::sealed_text;
@@ -61,10 +61,6 @@ impl OpenWipe {
 }
 
 impl Authenticator {
-    async fn records_sessions(&self) -> Result<bool, OpError> {
-        Ok(self.ops.read_local(|tables| query::level::active(tables)).await? >= feature::SESSIONS)
-    }
-
     /// Removes the session's seal from a refresh token that has one. Returns `None` if the seal is
     /// invalid or the session has ended.
     pub(super) async fn open_session_token(
@@ -92,7 +88,6 @@ impl Authenticator {
     pub(crate) async fn describe_built_in_session(&self, tokens: &Tokens, client: ClientInfo) {
         let describe = async {
             let caller = self.authenticate(&tokens.access_token).await.ok()?;
-            self.records_sessions().await.ok().filter(|is_on| *is_on)?;
             let key = (caller.tenant, caller.user, caller.token?);
             // Without an expiry it is never revoked by its own id: it names its session.
             let token = Some((token_id(&tokens.access_token), Timestamp::from_millis(0)));
@@ -113,7 +108,6 @@ impl Authenticator {
     ) -> Result<Tokens, ApiError> {
         let key = match known {
             Some(key) => key,
-            None if !self.records_sessions().await? => return Ok(tokens),
             None => match Box::pin(self.authenticate(&tokens.access_token)).await {
                 Ok(caller) => (caller.tenant, caller.user, self.world.random().into()),
                 // The client learns why with its first request. A later renewal starts the session.
@@ -161,9 +155,6 @@ impl Authenticator {
         let Some(id) = caller.token.filter(|_| !caller.is_narrowed()) else {
             return Ok(Some(false));
         };
-        if !self.records_sessions().await? {
-            return Ok(Some(false));
-        }
         self.ops.propose_as_node(SignOut { token: (caller.tenant, caller.user, id) }).await?;
         let admitted = self.ops.read_linearizable(move |t| query::people::admit(t, &caller));
         Ok(Some(admitted.await?.is_err()))
@@ -217,8 +208,7 @@ impl Authenticator {
     pub async fn note_missed_wipe(&self, app_password: &str) -> Result<(), ApiError> {
         let digest = WipeCheck::digest(app_password);
         let is_new = self.ops.read_local(move |tables| {
-            Ok(query::level::active(tables)? >= feature::MISSED_WIPES
-                && query::session::wipeable_app_password(tables, digest)?.is_some())
+            Ok(query::session::wipeable_app_password(tables, digest)?.is_some())
         });
         if is_new.await? {
             self.ops.propose_as_node(NoteMissedWipe { digest }).await?;

@@ -6,7 +6,6 @@ use api_http::extract::{FormError, Query, read_form};
 use api_http::language::{tr, tr_html};
 use api_http::page::{alert, hidden, success};
 use api_ops::OpError;
-use api_ops::meta::Refusal;
 use api_ops::meta::command::identity::{AnswerDevice, ApproveDevice};
 use api_ops::meta::table::identity::GrantKind;
 use api_types::v1::auth::{DeviceAuthorization, DeviceAuthorizationRequest};
@@ -230,16 +229,12 @@ async fn record_decision(
     user: (TenantId, UserId),
     allowed: bool,
 ) -> Result<Response, ApiError> {
-    let decide =
-        |user| state.ops.propose_as_node(AnswerDevice { user_code: code.to_owned(), user });
+    let user_code = code.to_owned();
     let result = if allowed {
-        let (user_code, session) = (code.to_owned(), form::session_key(headers));
-        match state.ops.propose_as_node(ApproveDevice { user_code, session }).await {
-            Err(OpError::Refused(Refusal::LevelTooLow { .. })) => decide(Some(user)).await,
-            approved => approved,
-        }
+        let session = form::session_key(headers);
+        state.ops.propose_as_node(ApproveDevice { user_code, session }).await
     } else {
-        decide(None).await
+        state.ops.propose_as_node(AnswerDevice { user_code, user: None }).await
     };
     match result {
         Ok(()) => {

@@ -23,16 +23,15 @@ pub fn sharing((view, effect): (rows::Sharing, rows::SharingEffect)) -> Sharing 
     shown.own_file_links = view.own_file_links;
     shown.can_link = view.can_link;
     shown.has_denials = view.has_denials;
-    shown.awaits_upgrade = view.awaits_upgrade;
     shown.grants = view.grants.into_iter().map(grant).collect();
     shown.requests = view.requests.into_iter().map(request).collect();
     shown.effective_grants = effect.grants.into_iter().map(effective_grant).collect();
     shown.outside_access = outside(effect.outside);
     shown.is_restricted = effect.is_restricted;
     shown.limits_owners = effect.limits_owners;
-    shown.can_limit_owners = effect.can_limit_owners;
+    shown.can_limit_owners = true;
     shown.is_limited_to_existing_access = effect.is_limited_to_existing_access;
-    shown.can_hide_history = effect.can_hide_history;
+    shown.can_hide_history = true;
     shown.grantable_limited_roles = effect.limited_roles.into_iter().map(limited_role).collect();
     for (id, user) in effect.managers {
         let mut manager = SharingManager::default();

@@ -142,7 +142,7 @@ async fn preview_access(
         let message = format!("must be between 1 and {PREVIEW_PAGE_MAX}");
         return Err(ApiError::invalid("body", &["limit"], message));
     }
-    let limits_owners = query.limits_owners(&state).await?;
+    let limits_owners = query.limits_owners();
     let changes = request.changes.into_iter().map(|wanted| change(wanted, limits_owners));
     let changes = changes.collect::<Result<Vec<_>, _>>()?;
     let machine = state.ops.state_machine();

@@ -215,8 +215,7 @@ async fn update_tenant(
     let patched = not_null("settings", patch.settings)?;
     let settings = patched.as_ref().map(change).transpose()?;
     let display_name = patch.display_name.into_option().map(|name| name.unwrap_or(before.name));
-    // Unchanged values are left out: a client that returns the settings it has read must not need
-    // the feature level of links.
+    // A client may return the settings that it has read, so unchanged values are left out.
     let (patched, before) = (patched.unwrap_or_default(), before.settings);
     let password_required =
         not_null("settings.link_password_required", patched.link_password_required)?

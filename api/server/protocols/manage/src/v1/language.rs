@@ -5,13 +5,12 @@ use api_http::language::Language;
 use api_http::routing::{Routes, route, routes};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command;
+use api_ops::meta::query::people;
 use api_ops::meta::query::second_factor::require_holder;
-use api_ops::meta::query::{level, people};
 use api_ops::meta::table::people::UtcOffset as StoredOffset;
 use api_types::v1::language::{MyLanguage, MyTimeZone, SetLanguage, SetTimeZone, UtcOffset};
 use axum::Json;
 use axum::extract::State;
-use node_base::feature;
 
 use crate::state::ApiState;
 
@@ -31,8 +30,7 @@ async fn get_my_language(
     let (tenant, user) = (call.tenant(), call.user());
     let read = state.ops.query(&call, move |tables, viewer| {
         let row = people::language(tables, tenant, user)?;
-        let can_change =
-            require_holder(viewer).is_ok() && level::active(tables)? >= feature::USER_LANGUAGES;
+        let can_change = require_holder(viewer).is_ok();
         Ok(MyLanguage { language: row.chosen, browser_language: row.browser, can_change })
     });
     Ok(Json(read.await?))
@@ -71,8 +69,7 @@ async fn get_my_time_zone(
     let read = state.ops.query(&call, move |tables, viewer| {
         let saved = people::language(tables, tenant, user)?.offsets;
         let offsets = saved.iter().map(|it| UtcOffset::new(it.start_ms, it.minutes)).collect();
-        let is_upgraded = level::active(tables)? >= feature::MAIL_DETAILS;
-        Ok(MyTimeZone::new(offsets, require_holder(viewer).is_ok() && is_upgraded))
+        Ok(MyTimeZone::new(offsets, require_holder(viewer).is_ok()))
     });
     Ok(Json(read.await?))
 }

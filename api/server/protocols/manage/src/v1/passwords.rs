@@ -12,7 +12,7 @@ use api_identity::session::SessionCookies;
 use api_identity::sign_in_audit::Client;
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::table::people::AdminRole;
-use api_ops::meta::{Refusal, Scope, command, query};
+use api_ops::meta::{Scope, command, query};
 use api_ops::{Call, OpError};
 use api_types::v1::directory_sync::PasswordStatus;
 use api_types::v1::error::ErrorCode;
@@ -89,13 +89,7 @@ async fn change_password(
     let factors = SecondFactors { issuer, ops: &state.ops, client: &client };
     factors.confirm(&call, "current_password", &proof).await?;
     let known = KnownPassword { user: (tenant, user), phc: phc.clone() };
-    let change = command::identity::ChangePassword { phc: phc.clone() };
-    match state.ops.propose(&Call::new(call.actor), change).await {
-        Err(OpError::Refused(Refusal::LevelTooLow { .. })) => {
-            state.ops.propose_as_node(command::identity::SetPassword { tenant, user, phc }).await?;
-        }
-        changed => changed?,
-    }
+    state.ops.propose(&Call::new(call.actor), command::identity::ChangePassword { phc }).await?;
     let mut response = StatusCode::NO_CONTENT.into_response();
     let cookies = SessionCookies::new(&state);
     if !headers.contains_key(header::AUTHORIZATION) && cookies.refresh(&headers).is_some() {

@@ -12,7 +12,6 @@ use api_ops::meta::query::permission::{self, EntryView};
 use api_ops::meta::query::{grant, people};
 use api_ops::meta::table::acl::{Effect, Target, Trustee};
 use api_ops::meta::table::item::ItemId;
-use api_ops::meta::table::level;
 use api_ops::meta::table::people::Principal;
 use api_ops::{Call, OpError};
 use api_types::v1::ResourceType;
@@ -23,7 +22,7 @@ use api_types::v1::permissions::{
 };
 use axum::Json;
 use axum::extract::{Path, State};
-use node_base::{AceId, PermissionSet, UserId, feature};
+use node_base::{AceId, PermissionSet, UserId};
 
 use crate::present;
 use crate::state::ApiState;
@@ -358,18 +357,15 @@ async fn remove_acl_entries(
     Ok(Done)
 }
 
-/// [`InheritanceQuery`] as the server reads it: a missing parameter differs from `false`.
+/// [`InheritanceQuery`] as the server reads it: a missing parameter means `true`.
 #[derive(Debug, Clone, Copy, serde::Deserialize)]
 pub(super) struct OwnerLimitQuery {
     limit_owners: Option<bool>,
 }
 
 impl OwnerLimitQuery {
-    pub(super) async fn limits_owners(self, state: &ApiState) -> Result<bool, OpError> {
-        match self.limit_owners {
-            Some(limits) => Ok(limits),
-            None => Ok(state.ops.read_local(level::active).await? >= feature::OWNER_LIMITS),
-        }
+    pub(super) fn limits_owners(self) -> bool {
+        self.limit_owners.unwrap_or(true)
     }
 }
 
@@ -388,7 +384,7 @@ async fn set_inheritance(
 ) -> Result<Json<SetInheritance>, ApiError> {
     let target = target_in_path(&kind, &id)?;
     let SetInheritance { inherit_from_parent: inherit, copy_inherited, keep_caller } = set;
-    if !inherit && query.limits_owners(&state).await? {
+    if !inherit && query.limits_owners() {
         let command = command::permission::Restrict { target, copy_inherited, keep_caller };
         state.ops.propose(&call, command).await?;
     } else {

@@ -9,7 +9,7 @@ use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::Refusal;
 use api_ops::meta::command::sharing::{self as command, RECIPIENTS_MAX, Recipient};
 use api_ops::meta::outcome::ResourceKind;
-use api_ops::meta::query::{antivirus, grant, level, mail, outside_access};
+use api_ops::meta::query::{antivirus, grant, mail, outside_access};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::people::Principal;
@@ -25,7 +25,7 @@ use api_types::v1::sharing::{
 use axum::Json;
 use axum::extract::{Path, State};
 use http::StatusCode;
-use node_base::{Role, feature, limits};
+use node_base::{Role, limits};
 
 use super::permissions::target_in_path;
 use crate::present;
@@ -163,25 +163,6 @@ async fn name_recipient(
     named.because(*ApiError::from(error).reason)
 }
 
-/// Returns the history setting to propose. Below its feature level every grant includes the
-/// history, so a request to exclude it fails before anything is shared.
-async fn history_to_set(
-    state: &ApiState,
-    call: &Call,
-    wanted: Option<bool>,
-) -> Result<Option<bool>, ApiError> {
-    let Some(is_included) = wanted else { return Ok(None) };
-    let active = state.ops.query(call, |tables, _| Ok(level::active(tables)?)).await?;
-    if active < feature::HIDDEN_HISTORY && !is_included {
-        return Err(OpError::Refused(Refusal::LevelTooLow {
-            needed: feature::HIDDEN_HISTORY,
-            active,
-        })
-        .into());
-    }
-    Ok((active >= feature::HIDDEN_HISTORY).then_some(is_included))
-}
-
 /// Share a resource with users, groups and e-mail addresses
 ///
 /// Gives all recipients the role and notifies them, or changes nothing. On a share, they become
@@ -198,7 +179,7 @@ async fn create_grants(
 ) -> Result<Json<CreatedGrants>, ApiError> {
     let (target, recipients) = (target_in_path(&kind, &id)?, recipients(new.recipients)?);
     let warnings = check_content(&state, &call, target, &recipients).await?;
-    let history = history_to_set(&state, &call, new.include_history).await?;
+    let history = new.include_history;
     let (message, expires_at) = (new.message, new.expires_at.map(Into::into));
     let outcome = if let Some(role) = new.limited_role.map(limited_role_row) {
         let recipients = recipients.clone();
@@ -249,7 +230,7 @@ async fn update_grant(
     let target = target_in_path(&kind, &id)?;
     let principal =
         principal(&principal_id).ok_or_else(|| ApiError::not_found(ResourceKind::Entry))?;
-    let history = history_to_set(&state, &call, patch.include_history).await?;
+    let history = patch.include_history;
     let has_role = patch.role.is_some() || patch.limited_role.is_some();
     if history.is_none() || has_role || !patch.expires_at.is_absent() {
         let role = patch.role.map(role_row);

@@ -130,15 +130,7 @@ async fn create_administrator(
     let display_name = new.display_name.unwrap_or_else(|| email.clone());
     let methods = sign_in_methods(&state, tenant);
     let appoint = AppointAdministrator { tenant, email, display_name, phc, methods };
-    let user = match state.ops.propose(&call, appoint.clone()).await {
-        Err(OpError::Refused(Refusal::LevelTooLow { .. })) => {
-            let AppointAdministrator { email, display_name, phc, .. } = appoint;
-            let create = command::people::CreateAdministrator { tenant, email, display_name, phc };
-            state.ops.propose(&call, create).await
-        }
-        appointed => appointed,
-    };
-    let user = user.map_err(exists)?;
+    let user = state.ops.propose(&call, appoint).await.map_err(exists)?;
     let row = state.ops.read_linearizable(move |tables| people::user(tables, tenant, user)).await?;
     let row = row.ok_or_else(|| ApiError::not_found(ResourceKind::User))?;
     let user = present::people::user(tenant, user, &row, None);

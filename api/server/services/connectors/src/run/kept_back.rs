@@ -72,9 +72,6 @@ impl Pass<'_> {
 
     /// Called in a pass that has no steps left to try.
     pub(super) async fn report_kept_back(&self) -> Result<(), Stop> {
-        if !self.run.planner.lists_kept_back {
-            return Ok(());
-        }
         let key = (self.run.view.tenant, self.run.view.id);
         let mut rows =
             self.run.ops().read_local(move |tables| kept_back::rows(tables, key)).await?;

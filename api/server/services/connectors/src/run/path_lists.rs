@@ -26,7 +26,7 @@ impl PathLists {
         snapshot: &Snapshot,
         decision: &Decision,
     ) -> Self {
-        let mut lists = Self::of_held(&decision.held, planner.has_reviews);
+        let mut lists = Self::of_held(&decision.held);
         let mut skipped = BTreeSet::new();
         for (path, reason) in &source.skip_reasons {
             if planner.direction != Direction::Export || snapshot.items.contains_key(path) {
@@ -48,12 +48,12 @@ impl PathLists {
         lists
     }
 
-    pub(super) fn of_held(held: &HeldFiles, has_digest: bool) -> Self {
+    pub(super) fn of_held(held: &HeldFiles) -> Self {
         let mut lists = Self::default();
         for (action, path) in held {
             lists.add(PathListKind::Held(*action), path);
         }
-        if has_digest && !held.is_empty() {
+        if !held.is_empty() {
             lists.add(PathListKind::HeldDigest, &digest(held));
         }
         lists

@@ -196,7 +196,7 @@ impl Pass<'_> {
             None => (Arc::clone(&acl), authors::needs_creator_entry(&acl)),
         };
         let mut own = to_imported(&acl.relative_to(parent.as_deref(), is_folder));
-        if is_folder && self.snapshot.has_authors && needs_creator {
+        if is_folder && needs_creator {
             authors::add_creator_entry(&mut own);
         }
         if own.entries.len() > ACL_ENTRIES_MAX {
@@ -218,9 +218,7 @@ impl Pass<'_> {
         let is_of_user = self.snapshot.items.get(path).is_some_and(|item| !item.is_imported);
         let state = lock(&permissions.state);
         let mut above = upwards(split(path).0).chain([""]).filter_map(|at| state.verified.get(at));
-        !(is_of_user
-            && self.snapshot.has_authors
-            && above.any(|folder| authors::needs_creator_entry(folder)))
+        !(is_of_user && above.any(|folder| authors::needs_creator_entry(folder)))
     }
 }
 

@@ -39,12 +39,6 @@ pub(super) struct Planner {
     /// An earlier run held deletions back, and no administrator has decided on them.
     pub(super) has_held_deletions: bool,
     pub(super) reviewed: ReviewedDeletions,
-    /// Whether the cluster's feature level has digests of held deletions, and restores.
-    pub(super) has_reviews: bool,
-    /// Whether the feature level can store who reads an item at the source.
-    pub(super) has_readers: bool,
-    /// Whether the feature level can list the items that are kept back.
-    pub(super) lists_kept_back: bool,
     /// Whether the feature level can copy an earlier version, and store a source's position.
     pub(super) has_editors: bool,
     /// The records are from a backup.
@@ -62,16 +56,12 @@ pub(super) struct Snapshot {
     pub(super) items: BTreeMap<String, TargetItem>,
     pub(super) stored: Vec<(ItemId, SyncRecord)>,
     pub(super) records: Records,
-    /// Whether the cluster's feature level has the rules for saves.
-    pub(super) follows_saves: bool,
     /// For the files that the pass deletes in the share.
     pub(super) save_signs: BTreeMap<String, SaveSign>,
     /// By earlier passes and runs. In a run that confirms deletions, only by that run.
     recently_deleted: DeletedFiles,
     /// The files that a retention policy has deleted.
     pub(super) expired: BTreeSet<ItemId>,
-    /// Whether the cluster's feature level has the rules for authors.
-    pub(super) has_authors: bool,
 }
 
 impl Snapshot {
@@ -90,9 +80,9 @@ impl Snapshot {
     }
 
     /// Returns the changes that store the corrected records, and drop the rows that are outdated.
-    fn repairs(&self, departed: Option<&DepartedItems>) -> Vec<ConnectorChange> {
+    fn repairs(&self, departed: &DepartedItems) -> Vec<ConnectorChange> {
         let mut repairs = records::differences(self.root, &self.stored, &self.records);
-        for item in departed.into_iter().flat_map(|departed| &departed.outdated) {
+        for item in &departed.outdated {
             repairs.push(ChangeAction::ForgetDeparture(*item).into());
         }
         let mut unrecorded = self.expired.clone();
@@ -169,11 +159,9 @@ impl Planner {
             items: items.into_iter().collect(),
             stored,
             records,
-            follows_saves: departed.is_some(),
             save_signs: BTreeMap::new(),
             recently_deleted: target.recently_deleted,
             expired: target.expired,
-            has_authors: target.has_authors,
         };
         let excluded = self.excluded(&snapshot, source);
         detach_links(&mut snapshot.records, source);
@@ -182,7 +170,7 @@ impl Planner {
         if self.is_merging {
             super::merge::drop_outdated_records(&mut snapshot, source, self.direction);
         }
-        let repairs = snapshot.repairs(departed.as_ref());
+        let repairs = snapshot.repairs(&departed);
         let mut decision = Decision { repairs, ..Decision::default() };
         if !decision.repairs.is_empty() && self.mode != RunMode::DryRun {
             return (snapshot, decision);
@@ -196,7 +184,7 @@ impl Planner {
         let options = self.options(policy, &stuck);
         let skipped = leave_out_names(&mut trees, &options);
         self.note_skipped(skipped, &snapshot, &mut decision);
-        let mut returns = self.find_returns(departed, &snapshot, source, &mut trees);
+        let mut returns = self.find_returns(&departed, &snapshot, source, &mut trees);
         decision.returns = take_ready(&mut returns, &snapshot, &stuck);
         if !decision.returns.is_empty() && self.mode != RunMode::DryRun {
             return (snapshot, decision);
@@ -225,9 +213,7 @@ impl Planner {
                 || !source.has_excluded_contents(step.path())
                 || snapshot.is_replaced_by_file(step.path())
         });
-        if snapshot.follows_saves {
-            snapshot.save_signs = save_signs(&decision.steps, source, &snapshot.records);
-        }
+        snapshot.save_signs = save_signs(&decision.steps, source, &snapshot.records);
         (snapshot, decision)
     }
 
@@ -235,14 +221,15 @@ impl Planner {
     /// to `trees`.
     fn find_returns(
         &self,
-        departed: Option<DepartedItems>,
+        departed: &DepartedItems,
         snapshot: &Snapshot,
         source: &SourceTree,
         trees: &mut Trees,
     ) -> BTreeMap<String, Return> {
-        let departed = departed.filter(|it| it.deleted.len() + it.set_aside.len() > 0);
         let imports = self.direction != Direction::Export && !self.is_merging;
-        let Some(departed) = departed.filter(|_| imports) else { return BTreeMap::new() };
+        if !imports || departed.deleted.is_empty() && departed.set_aside.is_empty() {
+            return BTreeMap::new();
+        }
         let new = source.entries.iter().filter(|(path, _)| {
             !snapshot.items.contains_key(*path)
                 && !snapshot.records.contains_key(*path)
@@ -254,7 +241,7 @@ impl Planner {
         if new.is_empty() && departed.set_aside.is_empty() {
             return BTreeMap::new();
         }
-        let evidence = Evidence::new(&departed, source, snapshot.root, &snapshot.records);
+        let evidence = Evidence::new(departed, source, snapshot.root, &snapshot.records);
         trees.set_aside = evidence.finished_saves().map(|(id, path)| (id_text(id), path)).collect();
         let mut returns = evidence.returns(&new);
         for path in trees.set_aside.values() {
@@ -428,10 +415,8 @@ impl Planner {
         for step in plan.steps.iter().filter(|step| is_suspect && is_file_deletion(step)) {
             decision.held.insert((ActionKind::DeleteAtSource, step.path().to_owned()));
         }
-        // A confirmation covers what the administrator was shown. Level 2 stores no lists.
-        if confirmed.is_some_and(|files| held <= files)
-            && (!snapshot.follows_saves || self.reviewed.covers(&decision.held))
-        {
+        // A confirmation covers what the administrator was shown.
+        if confirmed.is_some_and(|files| held <= files) && self.reviewed.covers(&decision.held) {
             decision.held.clear();
             plan = api_sync_core::plan(
                 trees,

@@ -147,16 +147,13 @@ impl Pass<'_> {
     }
 
     fn tracks_readers(&self) -> bool {
-        let planner = &self.run.planner;
-        planner.has_readers
-            && planner.direction != Direction::Import
-            && self.run.permissions.is_none()
+        self.run.planner.direction != Direction::Import && self.run.permissions.is_none()
     }
 
     /// Stores the readers of an item that is about to be deleted at the source. They are committed
     /// first, so that an interrupted run cannot leave older ones behind.
     pub(super) async fn note_last_readers(&self, path: &str) -> Result<(), Stop> {
-        let recorded = self.snapshot.records.get(path).filter(|_| self.run.planner.has_readers);
+        let recorded = self.snapshot.records.get(path);
         let (Some((item, record)), Ok(entry)) = (recorded, self.entry(path)) else { return Ok(()) };
         if self.run.permissions.is_some() {
             return self.note_removed(vec![path]).await;
@@ -200,7 +197,7 @@ impl Pass<'_> {
     /// Marks the items that have their records at these paths as removed.
     pub(super) async fn note_removed(&self, paths: Vec<&str>) -> Result<(), Stop> {
         let mut changes = Vec::new();
-        for path in paths.into_iter().filter(|_| self.run.planner.has_readers) {
+        for path in paths {
             let Some((item, record)) = self.snapshot.records.get(path) else { continue };
             let is_private = match self.entry(path) {
                 _ if self.record(path).is_some() => Box::pin(self.is_private_copy(path)).await?,
@@ -249,7 +246,7 @@ impl Pass<'_> {
     pub(super) async fn refresh_readers(&self) -> Result<(), Stop> {
         let planner = &self.run.planner;
         let is_partial = planner.mode == RunMode::Change;
-        if !planner.has_readers || (is_partial && !self.tracks_readers()) {
+        if is_partial && !self.tracks_readers() {
             return Ok(());
         }
         let items: Vec<Recorded<'_>> = self.snapshot.records.iter().collect();

@@ -72,9 +72,7 @@ fn private_acl(users: impl IntoIterator<Item = UserId>) -> ImportedAcl {
 
 impl Pass<'_> {
     pub(super) fn undoes_changes(&self) -> bool {
-        self.run.permissions.is_some()
-            && self.run.planner.direction == Direction::Both
-            && self.run.planner.lists_kept_back
+        self.run.permissions.is_some() && self.run.planner.direction == Direction::Both
     }
 
     /// Returns whether an error is the source's decision, which another attempt would repeat.

@@ -98,7 +98,7 @@ impl Run {
     /// comments and attributes. The passes copy whatever cannot be restored.
     pub(super) async fn restore_rejected(&self) -> Result<(), Stop> {
         let planner = &self.planner;
-        if planner.mode != RunMode::RejectDeletions || !planner.has_reviews {
+        if planner.mode != RunMode::RejectDeletions {
             return Ok(());
         }
         let target = self.read_target().await?;
@@ -125,7 +125,7 @@ mod tests {
 
     use api_ops::meta::table::connector::{ActionKind, RunMode};
 
-    use super::{HeldFiles, ReviewedDeletions};
+    use super::{HeldFiles, PathListKind, ReviewedDeletions};
     use crate::run::path_lists::PathLists;
 
     fn files(numbers: Range<u32>) -> HeldFiles {
@@ -133,7 +133,9 @@ mod tests {
     }
 
     fn reviewed(held: &HeldFiles, has_digest: bool) -> ReviewedDeletions {
-        ReviewedDeletions::new(PathLists::of_held(held, has_digest).finish(RunMode::Manual, &[]))
+        let mut lists = PathLists::of_held(held).finish(RunMode::Manual, &[]);
+        lists.retain(|list| has_digest || list.kind != PathListKind::HeldDigest);
+        ReviewedDeletions::new(lists)
     }
 
     #[test]

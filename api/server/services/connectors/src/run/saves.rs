@@ -83,7 +83,7 @@ impl Pass<'_> {
     /// Gives a saved document's restrictions to the backup that has its old content, and to the
     /// draft that goes to the trash with its new content. Their names may not reveal the document.
     pub(super) async fn declare_successors(&self, steps: &[Step]) -> Result<(), Stop> {
-        if self.run.permissions.is_some() || !self.snapshot.follows_saves {
+        if self.run.permissions.is_some() {
             return Ok(());
         }
         let listed = |path: &str| self.entry(path).ok().map(|entry| stamp(&entry).id);

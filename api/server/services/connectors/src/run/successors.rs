@@ -17,7 +17,7 @@ impl Pass<'_> {
     /// names of a private file's copies.
     pub(super) async fn find_successors(&self, steps: &[Step]) -> Result<BTreeSet<ItemId>, Stop> {
         let mut found = BTreeSet::new();
-        if !self.run.planner.has_reviews || self.run.permissions.is_some() || steps.is_empty() {
+        if self.run.permissions.is_some() || steps.is_empty() {
             return Ok(found);
         }
         for step in steps {

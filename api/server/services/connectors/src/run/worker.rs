@@ -167,9 +167,6 @@ impl RunWorker {
             mode,
             has_held_deletions: view.state.held_deletions > 0,
             reviewed,
-            has_reviews: level >= feature::CONNECTOR_REVIEWS,
-            has_readers: level >= feature::CONNECTOR_READERS,
-            lists_kept_back: level >= feature::KEPT_BACK_ITEMS,
             has_editors: level >= feature::CONNECTOR_EDITORS,
             is_merging: view.is_merging,
             is_move,
@@ -261,11 +258,7 @@ impl Run {
             // No other run has this entry, so it never becomes a lasting lock.
             paths.push(hash(&self.lease.lease.job.to_string()));
         }
-        match self.ops().propose_as_node(ReportLocks { run: self.lease, paths }).await {
-            // Until all nodes are upgraded, a lock is a problem like any other error.
-            Err(OpError::Refused(Refusal::LevelTooLow { .. })) => Ok(()),
-            result => Ok(result?),
-        }
+        Ok(self.ops().propose_as_node(ReportLocks { run: self.lease, paths }).await?)
     }
 
     async fn store_lists(&self, progress: &mut Progress, end: &RunEnd) -> Result<(), Stop> {
@@ -279,10 +272,6 @@ impl Run {
         if lists.is_empty() {
             return Ok(());
         }
-        match self.ops().propose_as_node(ReportRunPaths { run: self.lease, lists }).await {
-            // Until all nodes are upgraded, a run has only its report.
-            Err(OpError::Refused(Refusal::LevelTooLow { .. })) => Ok(()),
-            result => Ok(result?),
-        }
+        Ok(self.ops().propose_as_node(ReportRunPaths { run: self.lease, lists }).await?)
     }
 }

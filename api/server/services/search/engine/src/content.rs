@@ -288,8 +288,7 @@ impl Contents {
         content: &FileContent,
     ) -> Result<Option<Outcome<Document>>, SearchError> {
         let derived = self.ops.derived(content.tenant);
-        let is_stored = derived.is_available().await?;
-        let Some(target) = text_target(content).filter(|_| is_stored) else {
+        let Some(target) = text_target(content) else {
             return self.extract(content).await.map(Some);
         };
         let targets = [target];

@@ -142,7 +142,6 @@ impl Conversions {
         let target = target.map_err(SearchError::NoThumbnail)?;
         let mut state = contents.state(tenant, &target).await?;
         if !matches!(state, ResultState::Finished(_))
-            && contents.ops.derived(tenant).is_available().await?
             && let Some(mut end) = self.enqueue(content, extension, &target, purpose)
         {
             let _ = contents.ops.world.within(wait, end.changed()).await;

@@ -85,9 +85,6 @@ impl Lane<'_> {
             return Ok(false);
         }
         self.engine.defer(DEFERRAL_MAX).await;
-        if ocr.is_working() && !self.contents.ops.derived(tenant.id).is_available().await? {
-            ocr.suspend(world, "OCR starts when all nodes are upgraded".to_owned()).await;
-        }
         let tesseract = ocr.probe(world).await;
         let started = world.now();
         let mut scans = self.look_up(tenant, keys).await?.into_iter();

@@ -148,7 +148,7 @@ impl Thumbnails {
         let is_stored = rendered.is_ok()
             || stores_failure && !matches!(rendered, Err(ExtractError::NoSuchPage { .. }));
         let rendered = outcome(rendered)?;
-        if is_stored && self.contents.ops.derived(tenant).is_available().await? {
+        if is_stored {
             self.contents.store(tenant, target, &rendered).await;
         }
         Ok(rendered)

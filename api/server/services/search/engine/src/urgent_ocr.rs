@@ -58,9 +58,6 @@ impl UrgentOcr {
         let Some(Ok(target)) = kind.map(|kind| content.target(kind)) else {
             return Ok(OcrProgress::Unavailable);
         };
-        if !contents.ops.derived(content.tenant).is_available().await? {
-            return Ok(OcrProgress::Unavailable);
-        }
         if let ResultState::Finished(_) = contents.state(content.tenant, &target).await? {
             return Ok(OcrProgress::Finished);
         }

@@ -7,7 +7,7 @@ use api_egress::{EgressPolicy, Url};
 /// The built-in multilingual model. The name differs from the publisher's, which an operator may
 /// have given to a folder with an ONNX model whose vectors are not comparable.
 pub const DEFAULT_MODEL: &str = "granite-multilingual-107m";
-/// The small built-in model, and the only one that nodes below feature level 3 have.
+/// The small built-in model.
 pub const ENGLISH_MODEL: &str = "all-MiniLM-L6-v2";
 /// Well-known models: a part of the name, the dimension, and whether it can be reduced.
 const KNOWN_MODELS: [(&str, u32, bool); 13] = [

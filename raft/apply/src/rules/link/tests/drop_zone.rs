@@ -143,8 +143,6 @@ fn a_visitors_name_is_stored_in_the_log_and_needs_level_4() {
     let named = scene.tree.fixture.proposal(scene.named("Eve"), command("b", "a").into_command());
     assert_eq!(Proposal::decode(&named.encode()).unwrap(), named);
     assert_eq!(named.encode()[0], 4);
-    let older = named.with_older_caller().unwrap();
-    assert_eq!((older.encode()[0], older.with_older_caller()), (1, None));
 }
 
 proptest! {

@@ -14,7 +14,7 @@ use api_ops::meta::command::audit::ClientInfo;
 use api_ops::meta::query::credential::{
     DelegationDenial, check_root, delegation_denial, is_within,
 };
-use api_ops::meta::query::{level, people};
+use api_ops::meta::query::people;
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::audit::Category;
 use api_ops::meta::{Actor, Reader, Refusal, Scope, TableError, TokenLimit, UserCaller};
@@ -25,7 +25,7 @@ use api_types::v1::auth::{
 use axum::Json;
 use axum::response::{IntoResponse, Response};
 use http::{Extensions, header};
-use node_base::{Duration, Timestamp, UserId, feature};
+use node_base::{Duration, Timestamp, UserId};
 use serde::Serialize;
 
 use self::error::TokenExchangeError as Error;
@@ -133,11 +133,6 @@ fn authorize(
     source: UserCaller,
     (user, root): (Option<&str>, Option<Target>),
 ) -> Result<Result<UserCaller, Error>, TableError> {
-    let active = level::active(tables)?;
-    if active < feature::TOKEN_LIMITS {
-        let refusal = Refusal::LevelTooLow { needed: feature::TOKEN_LIMITS, active };
-        return Ok(Err(Error::Rejected("unsupported_grant_type", refusal.to_string())));
-    }
     let caller = match user.map(|name| act_for(tables, now, &source, name)).transpose()? {
         Some(Err(error)) => return Ok(Err(error)),
         Some(Ok(caller)) => caller,
@@ -249,13 +244,7 @@ impl Authenticator {
         let read =
             move |tables: &dyn Reader| authorize(tables, now, caller, (user.as_deref(), root));
         let caller = self.ops.read_linearizable(read).await??;
-        let mut token = source.into_token(&caller, root, access, now)?;
-        if !token.parents.is_empty()
-            && self.ops.read_local(|tables| level::active(tables)).await? < feature::TOKEN_BINDINGS
-        {
-            // A node of an earlier release would reject a token with this field.
-            token.parents.clear();
-        }
+        let token = source.into_token(&caller, root, access, now)?;
         let access_token = Box::pin(self.seal_exchanged(&token)).await?;
         self.record_exchange(caller, &token, client);
         self.ops.audit().wait_for_audit_backlog().await;

@@ -150,12 +150,7 @@ impl Authenticator {
         }
         let command =
             RevokeExchangedToken { token: (tenant, user, id), expires_at: token.expires_at };
-        self.ops.propose_as_node(command).await.map_err(|error| match error {
-            OpError::Refused(refusal @ Refusal::LevelTooLow { .. }) => {
-                TokenExchangeError::Rejected("unsupported_token_type", refusal.to_string())
-            }
-            error => error.into(),
-        })
+        Ok(self.ops.propose_as_node(command).await?)
     }
 
     /// Authenticates any credential but an exchanged token.

@@ -100,9 +100,7 @@ impl Pass<'_> {
         entry: &Entry,
     ) -> Option<ChangeAction> {
         let item = self.snapshot.items.get(path).filter(|item| !item.is_imported)?;
-        if self.run.permissions.is_none() || !self.snapshot.has_authors {
-            return None;
-        }
+        self.run.permissions.as_ref()?;
         // The write must be recorded even if this fails. The next request reports a lost source.
         let grant = self.run.source.owner_grant(entry).await.ok()??;
         Some(ChangeAction::KeepAuthored { item: item.id, source_owner: hash(&grant.owner) })

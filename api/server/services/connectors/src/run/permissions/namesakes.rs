@@ -245,7 +245,7 @@ impl Pass<'_> {
     pub(in crate::run) async fn detach_kept_back(&self) -> Result<(), Stop> {
         let (mut paths, mut changes) = (Vec::new(), Vec::new());
         let kept = lock(&self.run.kept_back).clone();
-        if kept.is_empty() || !self.run.planner.has_readers {
+        if kept.is_empty() {
             return Ok(());
         }
         for (path, item) in &self.snapshot.items {
@@ -295,7 +295,7 @@ impl Pass<'_> {
         let action = ChangeAction::Move { item, to: self.parent(path)?, name: new.to_owned() };
         let counts = RunCounts { conflicts: 1, ..RunCounts::default() };
         self.commit_one(ConnectorChange { counts, ..action.into() }).await?;
-        if let Some(user) = author.filter(|_| self.run.planner.lists_kept_back) {
+        if let Some(user) = author {
             let answer = format!(
                 "The connected server has another item named '{old}', so yours is now '{new}'. \
                  You can rename it."

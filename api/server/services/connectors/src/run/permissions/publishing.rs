@@ -29,9 +29,6 @@ impl Run {
     /// Marks the users' items that have a record, before a pass can drop it. The mark outlasts a
     /// deletion, and so tells a returning item from a new one.
     pub(in crate::run) async fn mark_published(&self, target: &TargetTree) -> Result<(), Stop> {
-        if !self.planner.has_reviews {
-            return Ok(());
-        }
         let mut items: BTreeSet<ItemId> = target.records.iter().map(|(id, _)| *id).collect();
         for (_, item) in &target.items {
             if item.is_imported {
@@ -84,8 +81,7 @@ impl Pass<'_> {
     /// known to have been open there.
     pub(in crate::run) async fn check_creatable(&self, path: &str) -> Result<(), Failure> {
         Box::pin(self.check_publishable(path, None)).await?;
-        if self.run.planner.has_reviews
-            && self.run.permissions.is_none()
+        if self.run.permissions.is_none()
             && self.was_at_source(path).await?
             && !Box::pin(self.was_open(path)).await?
         {

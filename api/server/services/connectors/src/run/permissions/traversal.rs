@@ -265,7 +265,7 @@ impl Run {
         permissions: &Permissions,
         read: Result<Option<Acl>, SourceError>,
     ) -> Result<Option<Acl>, Stop> {
-        let remembers = self.checks_traversal() && self.planner.has_reviews;
+        let remembers = self.checks_traversal();
         let was_restricted = remembers && self.was_restricted().await?;
         let acl = match read {
             Ok(acl) => {
