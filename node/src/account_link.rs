@@ -1,10 +1,9 @@
 //! `scaidrived user link`: asks the running node to link existing accounts to an external identity
 //! provider, so that their users can sign in there. A *partner* is a reseller that manages tenants.
 
+use api_types::v1::account_links::{AccountLink, LinkAccount, LinkAccounts, LinkedAccounts};
 use clap::Args;
-use node_assembly::socket::{
-    LinkAccount, LinkAccounts, LinkAllRequest, LinkRequest, LinkedAccounts, endpoints,
-};
+use hyper::Method;
 
 use crate::failure::Failure;
 use crate::output::{print_json, print_line};
@@ -47,10 +46,15 @@ pub(crate) fn link(
     admin: &AdminClient,
 ) -> Result<(), Failure> {
     let Some(email) = &args.email else { return link_all(args, tenant, admin) };
-    let link = (!args.cancel)
-        .then(|| LinkAccount { issuer: args.issuer.clone(), subject: args.subject.clone() });
-    let request = LinkRequest { tenant: tenant.map(str::to_owned), user: email.clone(), link };
-    let link = admin.call(endpoints::LINK_ACCOUNT, &request)?;
+    let (admin, user) = admin.find_user(tenant, email)?;
+    let path = format!("/admin/users/{}/link", user.id);
+    let link: AccountLink = if args.cancel {
+        admin.send::<()>(Method::DELETE, &format!("{path}/pending"), &())?;
+        admin.get(&path)?
+    } else {
+        let request = LinkAccount { issuer: args.issuer.clone(), subject: args.subject.clone() };
+        admin.send(Method::PUT, &path, &request)?
+    };
     if admin.json {
         return print_json(&link);
     }
@@ -66,8 +70,8 @@ pub(crate) fn link(
 fn link_all(args: &LinkArgs, tenant: Option<&str>, admin: &AdminClient) -> Result<(), Failure> {
     let BulkArgs { relink, dry_run, .. } = args.bulk;
     let link = LinkAccounts { issuer: args.issuer.clone(), relink, dry_run };
-    let request = LinkAllRequest { tenant: tenant.map(str::to_owned), link };
-    let result = admin.call(endpoints::LINK_ALL_ACCOUNTS, &request)?;
+    let result: LinkedAccounts =
+        admin.in_tenant(tenant)?.send(Method::POST, "/admin/account-links", &link)?;
     if admin.json {
         return print_json(&result);
     }

@@ -4,17 +4,19 @@
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use clap::Args;
-use node_assembly::socket::{
-    ImportOptions, ImportRequest, ImportRowWelcome, ImportedRow, UserImport, WelcomeDelivery,
-    WelcomeRequest, endpoints,
+use api_types::v1::accounts::{
+    ImportEncodingQuery, ImportRowWelcome, ImportedRow, SendWelcome, UserImport, UserImportQuery,
+    UserImportReport, Welcome, WelcomeDelivery,
 };
+use clap::Args;
+use hyper::Method;
+use node_assembly::socket::{AddUserRequest, endpoints};
 
 use crate::directory::TenantFlag;
 use crate::failure::{Exit, Failure};
 use crate::input::variant_parser;
 use crate::output::{count, json_name, note, print_json, print_line, print_rows, printable};
-use crate::socket::AdminClient;
+use crate::socket::{AdminClient, query_string};
 
 /// The node refuses a larger file.
 const FILE_BYTES_MAX: u64 = 16 << 20;
@@ -54,23 +56,25 @@ pub(crate) struct UserImportArgs {
 }
 
 pub(crate) fn welcome(args: &WelcomeArgs) -> Result<(), Failure> {
-    let request = WelcomeRequest {
-        tenant: args.within.tenant.clone(),
-        user: args.email.clone(),
-        delivery: args.link.then_some(WelcomeDelivery::Link),
-        create: None,
-    };
-    send_welcome(&request, &args.admin)
+    let (admin, user) = args.admin.find_user(args.within.tenant.as_deref(), &args.email)?;
+    let request = SendWelcome { delivery: args.link.then_some(WelcomeDelivery::Link) };
+    let path = format!("/admin/users/{}/welcome", user.id);
+    print_welcome(&admin, args.email.trim(), admin.send(Method::POST, &path, &request)?)
 }
 
-pub(crate) fn send_welcome(request: &WelcomeRequest, admin: &AdminClient) -> Result<(), Failure> {
-    let welcome = admin.call(endpoints::WELCOME_USER, request)?;
+/// Creates a user who chooses their own password.
+pub(crate) fn invite(request: &AddUserRequest, admin: &AdminClient) -> Result<(), Failure> {
+    let welcome = admin.call(endpoints::INVITE_USER, request)?;
+    let user = request.email.trim();
+    if !admin.json {
+        note(&format!("Created the user {user}."));
+    }
+    print_welcome(admin, user, welcome)
+}
+
+fn print_welcome(admin: &AdminClient, user: &str, welcome: Welcome) -> Result<(), Failure> {
     if admin.json {
         return print_json(&welcome);
-    }
-    let user = request.user.trim();
-    if request.create.is_some() {
-        note(&format!("Created the user {user}."));
     }
     let Some(url) = welcome.url else {
         return print_line(&format!(
@@ -99,11 +103,12 @@ pub(crate) fn import(args: &UserImportArgs) -> Result<(), Failure> {
         Failure::because(&format!("cannot read {}", args.file.display()), &error)
     };
     let content = read(&args.file).map_err(unreadable)?;
-    let tenant = args.within.tenant.clone();
-    let encoding = args.encoding.clone();
-    let options = ImportOptions { tenant, dry_run: args.dry_run, welcome: args.welcome, encoding };
-    let response =
-        args.admin.call(endpoints::IMPORT_USERS, &ImportRequest(options, content.into()))?;
+    let query = UserImportQuery { dry_run: args.dry_run, welcome: args.welcome };
+    let mut file = ImportEncodingQuery::default();
+    file.encoding.clone_from(&args.encoding);
+    let path = format!("/admin/user-imports?{}&{}", query_string(&query)?, query_string(&file)?);
+    let admin = args.admin.in_tenant(args.within.tenant.as_deref())?;
+    let response: UserImportReport = admin.upload(path.trim_end_matches('&'), content)?;
     let report = &response.import;
     if args.admin.json {
         print_json(&response)?;

@@ -3,17 +3,24 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use api_types::Patch;
+use api_types::v1::brand::{Brand, LOGO_FILE_BYTES_MAX, PatchBrand};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
-use node_assembly::socket::{
-    BrandLevel, BrandRequest, LOGO_FILE_BYTES_MAX, Patch, PatchBrand, endpoints,
-};
+use hyper::Method;
 
 use crate::failure::{Exit, Failure};
 use crate::input::path_parser;
 use crate::output::{print_json, print_rows};
 use crate::socket::AdminClient;
+
+/// Whose brand a command shows.
+#[derive(Clone, Copy)]
+pub(crate) enum BrandLevel {
+    Tenant,
+    Partner,
+}
 
 #[derive(Debug, Args)]
 pub(crate) struct BrandArgs {
@@ -53,8 +60,12 @@ pub(crate) fn run(level: BrandLevel, args: &BrandArgs) -> Result<(), Failure> {
     patch.name = args.change("name", args.name.clone())?;
     patch.color = args.change("color", args.color.clone())?;
     patch.logo = args.change("logo", args.logo.as_deref().map(read_logo).transpose()?)?;
-    let request = BrandRequest { level, owner: args.owner.clone(), patch };
-    let brand = args.admin.call(endpoints::UPDATE_BRAND, &request)?;
+    let (admin, owner) = (&args.admin, args.owner.as_deref());
+    let path = match level {
+        BrandLevel::Tenant => format!("/admin/tenants/{}/brand", admin.find_tenant(owner)?),
+        BrandLevel::Partner => format!("/admin/partners/{}/brand", admin.find_partner(owner)?),
+    };
+    let brand: Brand = admin.send(Method::PATCH, &path, &patch)?;
     if args.admin.json {
         return print_json(&brand);
     }

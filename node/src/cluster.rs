@@ -5,11 +5,13 @@
 
 use std::path::PathBuf;
 
+use api_types::Patch;
+use api_types::v1::cluster::{AdmitNodes, JoinTicket, NodeSeat, OpenJoinTokenList, PatchRepair};
+use api_types::v1::cluster_layout::LayoutChange;
 use clap::Args;
+use hyper::Method;
+use node_assembly::socket::endpoints;
 use node_assembly::socket::health::sum;
-use node_assembly::socket::{
-    JoinTokenRequest, LayoutChange, NodeSeat, RepairRateRequest, RoleRequest, endpoints,
-};
 use node_assembly::{Addresses, Authority, JoinError, JoinSettings, Node, Settings};
 use node_base::NodeId;
 use node_os::RealWorld;
@@ -250,7 +252,7 @@ pub(crate) fn join_failure(error: &JoinError) -> Failure {
 }
 
 fn list_join_tokens(admin: &AdminClient) -> Result<(), Failure> {
-    let list = admin.call(endpoints::LIST_JOIN_TOKENS, &())?;
+    let list: OpenJoinTokenList = admin.get("/cluster/join-tokens")?;
     if admin.json {
         return print_json(&list);
     }
@@ -270,22 +272,36 @@ pub(crate) fn join_token(args: &JoinTokenArgs) -> Result<(), Failure> {
         return list_join_tokens(&args.admin);
     }
     if let Some(id) = &args.revoke {
-        let result = args.admin.call(endpoints::REVOKE_JOIN_TOKEN.untyped(), id)?;
+        let result: Value =
+            args.admin.send(Method::DELETE, &format!("/cluster/join-tokens/{id}"), &())?;
         return print_result(&args.admin, &result, &format!("Revoked the join token {id}."));
     }
     let seconds = u32::try_from(args.ttl).expect("a duration is at most 30 days");
-    let request = JoinTokenRequest { seconds: Some(seconds), uses: Some(args.uses) };
-    let token = args.admin.call(endpoints::CREATE_JOIN_TOKEN, &request)?;
-    if args.admin.json { print_json(&token) } else { print_line(&token.token) }
+    let request = AdmitNodes { expires_in_seconds: Some(seconds), uses: Some(args.uses) };
+    let JoinTicket { token, uses, .. } =
+        args.admin.send(Method::POST, "/cluster/nodes", &request)?;
+    let result = json!({ "token": token, "expires_in": seconds, "uses": uses });
+    print_result(&args.admin, &result, &token)
 }
 
+/// Returns what `--json` prints. `force` skips the check that a drain or removal is safe.
 fn set_desired_role(
     admin: &AdminClient,
     node: u64,
     seat: NodeSeat,
     force: bool,
 ) -> Result<Value, Failure> {
-    admin.call(endpoints::SET_NODE_ROLE.untyped(), &RoleRequest { node, seat, force })
+    let send = |method, rest: &str| {
+        admin.send::<Value>(method, &format!("/cluster/nodes/{node}{rest}"), &()).map(drop)
+    };
+    match seat {
+        NodeSeat::MayVote => send(Method::POST, "/promote")?,
+        NodeSeat::Learns => admin.call(endpoints::DEMOTE_NODE, &node.to_string())?,
+        NodeSeat::Drains if force => admin.call(endpoints::FORCE_DRAIN, &node.to_string())?,
+        NodeSeat::Drains => send(Method::POST, "/drain")?,
+        NodeSeat::Removed => send(Method::DELETE, &format!("?force={force}"))?,
+    }
+    Ok(json!({ "node": node, "seat": seat, "force": force }))
 }
 
 fn print_result(admin: &AdminClient, response: &Value, text: &str) -> Result<(), Failure> {
@@ -355,8 +371,17 @@ pub(crate) fn drain(DrainArgs { node, flags }: &DrainArgs) -> Result<(), Failure
 pub(crate) fn repair_rate(RepairRateArgs { rate, admin }: &RepairRateArgs) -> Result<(), Failure> {
     let limit = match *rate {
         Some(Rate(rate)) => {
-            let request = RepairRateRequest { bytes_per_second: rate };
-            admin.call(endpoints::SET_REPAIR_RATE, &request)?;
+            let request =
+                PatchRepair { bytes_per_second_max: rate.map_or(Patch::Clear, Patch::Set) };
+            let result = admin.send::<Value>(Method::PATCH, "/cluster/repair", &request);
+            result.map_err(|failure| {
+                match failure.message().starts_with("bytes_per_second_max") {
+                    true => {
+                        failure.reworded("The repair rate must be at least 977 KiB/s.".to_owned())
+                    }
+                    false => failure,
+                }
+            })?;
             rate
         }
         None => admin.call(endpoints::STATUS, &())?.cluster.repair_rate,

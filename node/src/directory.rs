@@ -1,21 +1,23 @@
 //! Commands that manage users, access tokens, tenants and partners (resellers that manage tenants).
 //! Each sends a request to the running node.
 
+use api_types::v1::admin::{Tenant, User, UserList};
+use api_types::v1::partners::{CreatePartner, CreateTenant, Partner, PartnerList};
+use api_types::v1::users::AdminRole;
 use clap::{Args, Subcommand};
+use hyper::Method;
 use node_assembly::socket::{
-    AddUserRequest, AdminRole, BrandLevel, InTenant, NamedUser, NewPartner, NewPassword, NewRole,
-    NewTenant, Partners, RoleChange, Rotation, Tenants, TokenRequest, UserLine, Users,
-    WelcomeRequest, endpoints,
+    AddUserRequest, NewPassword, NewRole, RoleChange, Rotation, TokenRequest, endpoints,
 };
 use serde::Serialize;
 
 use crate::account_link::{self, LinkArgs};
 use crate::accounts::{self, UserImportArgs, WelcomeArgs};
-use crate::brand::{self, BrandArgs};
+use crate::brand::{self, BrandArgs, BrandLevel};
 use crate::failure::{Exit, Failure};
 use crate::input::{duration, variant_parser};
 use crate::output::{is_terminal, json_name, note, print_json, print_line, print_rows, printable};
-use crate::socket::AdminClient;
+use crate::socket::{AdminClient, WHOLE_LIST};
 
 const ROLES: [&str; 3] = ["tenant_admin", "partner_admin", "super_admin"];
 
@@ -212,14 +214,9 @@ pub(crate) fn rotate_keys(args: &RotateKeysArgs) -> Result<(), Failure> {
 
 pub(crate) fn user(command: &UserCommand) -> Result<(), Failure> {
     match command {
-        UserCommand::Add { email, name, role, welcome: true, within, admin, .. } => {
-            let (tenant, create) = (within.tenant.clone(), Some((name.clone(), *role)));
-            let request = WelcomeRequest { tenant, user: email.clone(), delivery: None, create };
-            accounts::send_welcome(&request, admin)
-        }
         UserCommand::Import(args) => accounts::import(args),
         UserCommand::Welcome(args) => accounts::welcome(args),
-        UserCommand::Add { email, name, role, password_stdin, welcome: false, within, admin } => {
+        UserCommand::Add { email, name, role, password_stdin, welcome, within, admin } => {
             let request = AddUserRequest {
                 tenant: within.tenant.clone(),
                 email: email.clone(),
@@ -227,6 +224,9 @@ pub(crate) fn user(command: &UserCommand) -> Result<(), Failure> {
                 admin_role: *role,
                 password: password(*password_stdin)?,
             };
+            if *welcome {
+                return accounts::invite(&request, admin);
+            }
             let user = admin.call(endpoints::ADD_USER, &request)?;
             let fields = [("Id", Some(&user.id)), ("Password", user.password.as_ref())];
             report(admin, &user, &format!("Created the user {}.", email.trim()), &fields)
@@ -241,14 +241,11 @@ pub(crate) fn user(command: &UserCommand) -> Result<(), Failure> {
             set_role(&request, admin)
         }
         UserCommand::ResetSecondFactor { email, within, admin } => {
-            let request = NamedUser { tenant: within.tenant.clone(), user: email.clone() };
-            let user = admin.call(endpoints::RESET_SECOND_FACTOR, &request)?;
-            report(
-                admin,
-                &user,
-                &format!("Reset the two-step verification of {}.", user.email),
-                &[],
-            )
+            let (admin, user) = admin.find_user(within.tenant.as_deref(), email)?;
+            let path = format!("/admin/users/{}/second-factor", user.id);
+            admin.send::<()>(Method::DELETE, &path, &())?;
+            let done = format!("Reset the two-step verification of {}.", user.email);
+            report(&admin, &user, &done, &[])
         }
         UserCommand::Passwd { email, password_stdin, within, admin } => {
             let password = password(*password_stdin)?;
@@ -283,18 +280,18 @@ fn set_role(request: &NewRole, admin: &AdminClient) -> Result<(), Failure> {
 }
 
 fn list_users(within: &TenantFlag, admin: &AdminClient) -> Result<(), Failure> {
-    let Users { users } =
-        admin.call(endpoints::LIST_USERS, &InTenant { tenant: within.tenant.clone() })?;
+    let admin = admin.in_tenant(within.tenant.as_deref())?;
+    let UserList { users, .. } = admin.get(&format!("/admin/users?{WHOLE_LIST}"))?;
     if admin.json {
         return print_json(&users);
     }
-    let row = |user: &UserLine| {
+    let row = |user: &User| {
         let role = if user.is_guest { "guest".to_owned() } else { json_name(&user.admin_role) };
-        vec![user.id.clone(), user.email.clone(), json_name(&user.status), role]
+        vec![user.id.clone(), user.email.clone().unwrap_or_default(), json_name(&user.status), role]
     };
     print_rows(&["ID", "E-MAIL", "STATUS", "ROLE"], &users.iter().map(row).collect::<Vec<_>>())?;
     if within.tenant.is_none() {
-        let Tenants { tenants } = admin.call(endpoints::LIST_TENANTS, &())?;
+        let tenants = admin.call(endpoints::LIST_TENANTS, &())?;
         if tenants.len() > 1 {
             let all = tenants.len();
             note(&format!("Listed only the first of {all} tenants. Use --tenant for another."));
@@ -306,25 +303,23 @@ fn list_users(within: &TenantFlag, admin: &AdminClient) -> Result<(), Failure> {
 pub(crate) fn tenant(command: &TenantCommand) -> Result<(), Failure> {
     match command {
         TenantCommand::Add { name, partner, admin } => {
-            let request =
-                NewTenant { name: name.clone(), display_name: None, partner: partner.clone() };
-            let created = admin.call(endpoints::ADD_TENANT, &request)?;
-            report(
-                admin,
-                &created,
-                &format!("Created the tenant {name}."),
-                &[("Id", Some(&created.id))],
-            )
+            let path =
+                format!("/admin/partners/{}/tenants", admin.find_partner(partner.as_deref())?);
+            let request = CreateTenant { name: name.clone(), display_name: None };
+            let created: Tenant = admin.send(Method::POST, &path, &request)?;
+            let done = format!("Created the tenant {name}.");
+            report(admin, &created, &done, &[("Id", Some(&created.id))])
         }
         TenantCommand::Deletion(command) => crate::tenant_deletion::run(command),
         TenantCommand::Transfer(command) => crate::transfer::run(command),
         TenantCommand::Brand(args) => brand::run(BrandLevel::Tenant, args),
         TenantCommand::List { admin } => {
-            let Tenants { tenants } = admin.call(endpoints::LIST_TENANTS, &())?;
+            let tenants = admin.call(endpoints::LIST_TENANTS, &())?;
             if admin.json {
                 return print_json(&tenants);
             }
-            let Partners { partners } = admin.call(endpoints::LIST_PARTNERS, &())?;
+            let PartnerList { partners, .. } =
+                admin.get(&format!("/admin/partners?{WHOLE_LIST}"))?;
             let rows = tenants.into_iter().map(|tenant| {
                 let partner = partners.iter().find(|partner| partner.id == tenant.partner_id);
                 let partner = partner.map_or(tenant.partner_id, |partner| partner.name.clone());
@@ -338,18 +333,15 @@ pub(crate) fn tenant(command: &TenantCommand) -> Result<(), Failure> {
 pub(crate) fn partner(command: &PartnerCommand) -> Result<(), Failure> {
     match command {
         PartnerCommand::Add { name, admin } => {
-            let request = NewPartner { name: name.clone(), display_name: None };
-            let created = admin.call(endpoints::ADD_PARTNER, &request)?;
-            report(
-                admin,
-                &created,
-                &format!("Created the partner {name}."),
-                &[("Id", Some(&created.id))],
-            )
+            let request = CreatePartner { name: name.clone(), display_name: None };
+            let created: Partner = admin.send(Method::POST, "/admin/partners", &request)?;
+            let done = format!("Created the partner {name}.");
+            report(admin, &created, &done, &[("Id", Some(&created.id))])
         }
         PartnerCommand::Brand(args) => brand::run(BrandLevel::Partner, args),
         PartnerCommand::List { admin } => {
-            let Partners { partners } = admin.call(endpoints::LIST_PARTNERS, &())?;
+            let PartnerList { partners, .. } =
+                admin.get(&format!("/admin/partners?{WHOLE_LIST}"))?;
             if admin.json {
                 return print_json(&partners);
             }

@@ -3,9 +3,9 @@
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use api_types::v1::cluster_layout::{ClusterDrive, ClusterDriveList, LayoutChange};
 use clap::{Args, Subcommand};
 use node_assembly::REPLACEMENT_MARK;
-use node_assembly::socket::{ClusterDrive, LayoutChange, endpoints};
 use node_os::RealWorld;
 use node_world::{Entry, OpenMode};
 use serde_json::json;
@@ -78,7 +78,7 @@ pub(crate) fn resolve(admin: &AdminClient, name: &str) -> Result<String, Failure
         }
         None => name.len() >= ID_DIGITS && drive.id.as_ref().is_some_and(|it| it.starts_with(name)),
     };
-    let drives = admin.call(endpoints::LIST_DRIVES, &())?.drives;
+    let drives = admin.get::<ClusterDriveList>("/cluster/drives")?.drives;
     let mut ids = drives.into_iter().filter(matches).filter_map(|drive| drive.id);
     ids.next().filter(|_| ids.next().is_none()).ok_or_else(|| {
         Failure::new(Exit::NotFound, format!("{name} does not identify a drive"))
@@ -87,7 +87,7 @@ pub(crate) fn resolve(admin: &AdminClient, name: &str) -> Result<String, Failure
 }
 
 fn list(admin: &AdminClient) -> Result<(), Failure> {
-    let list = admin.call(endpoints::LIST_DRIVES, &())?;
+    let list: ClusterDriveList = admin.get("/cluster/drives")?;
     if admin.json {
         return print_json(&list);
     }

@@ -5,8 +5,10 @@
 
 use std::path::{Path, PathBuf};
 
+use api_types::v1::encryption::{EncryptionState, EncryptionStatus, RotateKeys};
 use clap::{ArgGroup, Args, Subcommand};
-use node_assembly::socket::{EncryptionState, EncryptionStatus, KeyCheck, KeyRequest, endpoints};
+use hyper::Method;
+use node_assembly::socket::{KeyCheck, KeyRequest, endpoints};
 use node_base::Duration;
 use node_os::RealWorld;
 
@@ -145,8 +147,15 @@ pub(crate) fn run(command: EncryptionCommand) -> Result<(), Failure> {
             match recovery_key_file {
                 Some(file) => set_root(&report.admin, &check, endpoints::ROTATE_ROOT_KEY, &file)?,
                 None => {
-                    let request = KeyRequest { tenant, ..KeyRequest::default() };
-                    report.admin.call(endpoints::ROTATE_TENANT_KEYS, &request)?;
+                    let admin = &report.admin;
+                    let tenant_id =
+                        tenant.map(|name| admin.find_tenant(Some(&name))).transpose()?;
+                    let request = RotateKeys { tenant_id };
+                    admin.send::<EncryptionStatus>(
+                        Method::POST,
+                        "/admin/encryption/rotate",
+                        &request,
+                    )?;
                 }
             }
             report.print()
@@ -186,7 +195,7 @@ fn new_key(file: &Path) -> Result<(), Failure> {
 }
 
 fn status(admin: &AdminClient) -> Result<EncryptionStatus, Failure> {
-    admin.call(endpoints::ENCRYPTION_STATUS, &())
+    admin.get("/admin/encryption")
 }
 
 fn verify(status: &EncryptionStatus, file: &Path) -> Result<(), Failure> {

@@ -1,13 +1,15 @@
 //! `scaidrived guest`: manages guests, who are external users with access only to what was shared
 //! with them. A guest's sponsor is the user who is responsible for it.
 
+use api_types::v1::guests::{Guest, GuestList, PatchGuest};
 use clap::{Args, Subcommand};
-use node_assembly::socket::{Guest, GuestAction, GuestChange, GuestList, InTenant, endpoints};
+use hyper::Method;
+use serde_json::{Value, json};
 
 use crate::directory::TenantFlag;
-use crate::failure::Failure;
+use crate::failure::{Exit, Failure};
 use crate::output::{json_name, print_json, print_line, print_rows};
-use crate::socket::AdminClient;
+use crate::socket::{AdminClient, WHOLE_LIST};
 
 #[derive(Debug, Args)]
 pub(crate) struct GuestArgs {
@@ -49,26 +51,33 @@ pub(crate) fn run(command: &GuestCommand) -> Result<(), Failure> {
     match command {
         GuestCommand::List { within, admin } => list(within, admin),
         GuestCommand::Sponsor { guest, sponsor } => {
-            let done = format!("{sponsor} now sponsors {}.", guest.email);
-            change(guest, GuestAction::SetSponsor, Some(sponsor.clone()), &done)
+            let (admin, id) = guest.find()?;
+            let sponsor_id = admin.find_user(guest.within.tenant.as_deref(), sponsor)?.1.id;
+            let patch = PatchGuest { sponsor_id };
+            admin.send::<Value>(Method::PATCH, &format!("/admin/guests/{id}"), &patch)?;
+            report(&admin, &id, &format!("{sponsor} now sponsors {}.", guest.email))
         }
         GuestCommand::Convert(guest) => {
+            let (admin, id) = guest.find()?;
+            admin.send::<Value>(Method::POST, &format!("/admin/guests/{id}/convert"), &())?;
             let done = format!(
                 "{} is now a user, and was signed out. Without an identity provider, set a \
                  password with `scaidrived user passwd`.",
                 guest.email
             );
-            change(guest, GuestAction::Convert, None, &done)
+            report(&admin, &id, &done)
         }
         GuestCommand::Remove(guest) => {
-            change(guest, GuestAction::Remove, None, &format!("Removed the guest {}.", guest.email))
+            let (admin, id) = guest.find()?;
+            admin.send::<()>(Method::DELETE, &format!("/admin/guests/{id}"), &())?;
+            report(&admin, &id, &format!("Removed the guest {}.", guest.email))
         }
     }
 }
 
 fn list(within: &TenantFlag, admin: &AdminClient) -> Result<(), Failure> {
-    let GuestList { guests, .. } =
-        admin.call(endpoints::LIST_GUESTS, &InTenant { tenant: within.tenant.clone() })?;
+    let admin = admin.in_tenant(within.tenant.as_deref())?;
+    let GuestList { guests, .. } = admin.get(&format!("/admin/guests?{WHOLE_LIST}"))?;
     if admin.json {
         return print_json(&guests);
     }
@@ -86,14 +95,18 @@ fn list(within: &TenantFlag, admin: &AdminClient) -> Result<(), Failure> {
     print_rows(&headings, &guests.iter().map(row).collect::<Vec<_>>())
 }
 
-fn change(
-    args: &GuestArgs,
-    action: GuestAction,
-    sponsor: Option<String>,
-    done: &str,
-) -> Result<(), Failure> {
-    let (guest, tenant) = (args.email.clone(), args.within.tenant.clone());
-    let request = GuestChange { guest, tenant, action, sponsor };
-    let changed = args.admin.call(endpoints::CHANGE_GUEST, &request)?;
-    if args.admin.json { print_json(&changed) } else { print_line(done) }
+impl GuestArgs {
+    /// Returns a client for the guest's tenant, and the guest's id.
+    fn find(&self) -> Result<(AdminClient, String), Failure> {
+        let (admin, user) = self.admin.find_user(self.within.tenant.as_deref(), &self.email)?;
+        if !user.is_guest {
+            let message = format!("{} is not a guest. See `scaidrived guest list`.", self.email);
+            return Err(Failure::new(Exit::NotFound, message));
+        }
+        Ok((admin, user.id))
+    }
+}
+
+fn report(admin: &AdminClient, id: &str, done: &str) -> Result<(), Failure> {
+    if admin.json { print_json(&json!({ "id": id })) } else { print_line(done) }
 }

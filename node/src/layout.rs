@@ -4,10 +4,12 @@
 use std::collections::BTreeSet;
 use std::io::{IsTerminal, stderr, stdin};
 
+use api_types::v1::cluster_layout::{LayoutChange, LayoutPreview};
 use clap::{Args, Subcommand};
+use hyper::Method;
 use node_assembly::ProblemKind;
 use node_assembly::socket::health::{assess, sum};
-use node_assembly::socket::{ClusterLine, LayoutChange, LayoutPreview, endpoints};
+use node_assembly::socket::{ClusterLine, endpoints};
 use node_base::Duration;
 use node_os::RealWorld;
 use serde_json::json;
@@ -95,7 +97,7 @@ impl Drains {
 pub(crate) fn run(command: LayoutCommand) -> Result<(), Failure> {
     match command {
         LayoutCommand::Stage(admin) => {
-            admin.call(endpoints::STAGE_LAYOUT, &())?;
+            admin.send::<()>(Method::POST, "/cluster/layout/stage", &())?;
             if admin.json {
                 return print_json(&json!({ "is_staged": true }));
             }
@@ -103,20 +105,24 @@ pub(crate) fn run(command: LayoutCommand) -> Result<(), Failure> {
             print_line(&format!("Changes are staged. Add nodes or drives, then run: {next}"))
         }
         LayoutCommand::Show { drains, admin } => {
-            let preview = admin.call(endpoints::PREVIEW_LAYOUT, &drains.with_staged(&admin)?)?;
+            let preview = estimate(&admin, &drains.with_staged(&admin)?)?;
             if admin.json { print_json(&preview) } else { print_lines(&describe(&preview)) }
         }
         LayoutCommand::Apply { drains, flags } => apply(drains.with_staged(&flags.admin)?, &flags),
     }
 }
 
+fn estimate(admin: &AdminClient, change: &LayoutChange) -> Result<LayoutPreview, Failure> {
+    admin.send(Method::POST, "/cluster/layout/preview", change)
+}
+
 pub(crate) fn apply(mut change: LayoutChange, flags: &ChangeFlags) -> Result<(), Failure> {
     let admin = &flags.admin;
-    let preview = admin.call(endpoints::PREVIEW_LAYOUT, &change)?;
+    let preview = estimate(admin, &change)?;
     confirm(&preview, flags, false)?;
     change.accept_lower_tolerance = preview.lowers_tolerance && is_possible(&preview, flags);
     change.force = flags.force;
-    let applied = admin.call(endpoints::APPLY_LAYOUT, &change)?;
+    let applied: LayoutPreview = admin.send(Method::POST, "/cluster/layout/apply", &change)?;
     let mut text =
         format!("The change has begun. Follow it with: scaidrived status{}", admin.flags());
     if !flags.no_wait {
@@ -206,10 +212,10 @@ fn confirm(
 
 /// Like [`confirm`], for the commands that also work without a preview.
 pub(crate) fn confirm_role(change: &LayoutChange, flags: &ChangeFlags) -> Result<(), Failure> {
-    match flags.admin.call(endpoints::PREVIEW_LAYOUT, change) {
+    match estimate(&flags.admin, change) {
         Ok(preview) => confirm(&preview, flags, true),
         Err(failure) if failure.is_retryable() => Err(failure),
-        // The node runs an older version, or refuses the command with a better explanation.
+        // The node refuses the command itself with a better explanation.
         Err(_) => Ok(()),
     }
 }

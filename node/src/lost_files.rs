@@ -2,8 +2,8 @@
 //!
 //! The exit code shows whether the list may be incomplete.
 
+use api_types::v1::lost_files::{LostFile, LostFileList, LostFilesQuery};
 use clap::Args;
-use node_assembly::socket::{LostFile, LostFileList, LostFilesQuery, endpoints};
 use node_base::Duration;
 use node_os::RealWorld;
 use node_world::World;
@@ -12,7 +12,7 @@ use crate::cluster::runtime;
 use crate::failure::{Exit, Failure};
 use crate::output::{count, note, print_json, print_rows, size};
 use crate::runtime::block_on;
-use crate::socket::AdminClient;
+use crate::socket::{AdminClient, query_string};
 
 const PAGE: u32 = 1_000;
 /// How long the command waits for a complete list, so that a short check causes no error.
@@ -71,24 +71,28 @@ pub(crate) async fn fetch(
     wait: Duration,
 ) -> Result<LostFileList, Failure> {
     let mut query = LostFilesQuery { tenant, cursor: None, limit: Some(PAGE) };
-    let mut list = admin.call_async(endpoints::LIST_LOST_FILES, &query).await?;
+    let mut list = read_page(admin, &query).await?;
     let end = world.now().after(wait);
     if list.is_check_pending && !wait.is_zero() && !admin.json {
         note("Waiting for the check of all content.");
     }
     while list.is_check_pending && world.now() < end {
         world.sleep(CHECK_POLL).await;
-        list = admin.call_async(endpoints::LIST_LOST_FILES, &query).await?;
+        list = read_page(admin, &query).await?;
     }
     while let Some(cursor) = list.next_cursor.take() {
         query.cursor = Some(cursor);
-        let page = admin.call_async(endpoints::LIST_LOST_FILES, &query).await?;
+        let page = read_page(admin, &query).await?;
         list.files.extend(page.files);
         list.is_check_pending |= page.is_check_pending;
         list.next_cursor = page.next_cursor;
     }
     list.files.sort_by(|a, b| sort_key(a).cmp(&sort_key(b)));
     Ok(list)
+}
+
+async fn read_page(admin: &AdminClient, query: &LostFilesQuery) -> Result<LostFileList, Failure> {
+    admin.get_async(&format!("/cluster/lost-files?{}", query_string(query)?)).await
 }
 
 fn sort_key(file: &LostFile) -> (&str, &str, &str, Option<u32>) {

@@ -1,14 +1,16 @@
 //! `scaidrived quota`: shows, sets and removes storage limits. A *partner* is a reseller that
 //! manages tenants, and a *share* is a top-level folder tree.
 
+use api_types::Patch;
+use api_types::v1::quotas::{LimitType, PutQuota, QuotaDefaults};
 use clap::{Args, Subcommand, ValueEnum};
-use node_assembly::socket::{
-    DefaultQuota, QuotaLine, QuotaList, QuotaSelector, SetQuota, endpoints,
-};
+use hyper::Method;
+use node_assembly::socket::{QuotaLine, QuotaList, QuotaSelector, endpoints};
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::directory::TenantFlag;
-use crate::failure::Failure;
+use crate::failure::{Exit, Failure};
 use crate::input::bytes;
 use crate::output::{self, json_name, note, print_json, print_line, print_lines, table};
 use crate::socket::AdminClient;
@@ -95,12 +97,27 @@ pub(crate) enum QuotaCommand {
 }
 
 impl Target {
-    fn selector(&self) -> QuotaSelector {
-        QuotaSelector {
+    fn find(&self, admin: &AdminClient) -> Result<QuotaLine, Failure> {
+        let selector = QuotaSelector {
             kind: Some(json_name(&self.kind)),
             name: Some(self.name.clone()),
             tenant: self.within.tenant.clone(),
+        };
+        let found = admin.call(endpoints::SHOW_QUOTAS, &selector)?.quotas.pop();
+        found.ok_or_else(|| Failure::new(Exit::NotFound, format!("{} does not exist", self.name)))
+    }
+
+    /// Sets the quota, or removes it for `None`. Returns the target as it is afterwards.
+    fn change(&self, admin: &AdminClient, put: Option<PutQuota>) -> Result<QuotaLine, Failure> {
+        let QuotaLine { kind, id, name, limit_bytes, is_default, .. } = self.find(admin)?;
+        if put.is_none() && (limit_bytes.is_none() || is_default) {
+            let message = format!("The {kind} {name} has no quota to remove.");
+            return Err(Failure::new(Exit::NotFound, message));
         }
+        let method = if put.is_some() { Method::PUT } else { Method::DELETE };
+        let admin = admin.in_tenant(self.within.tenant.as_deref())?;
+        admin.send::<Value>(method, &format!("/quotas/{kind}s/{id}"), &put)?;
+        self.find(&admin)
     }
 }
 
@@ -126,9 +143,10 @@ pub(crate) fn run(command: &QuotaCommand) -> Result<(), Failure> {
             print_lines(&table(&headings, &quotas.iter().map(row).collect::<Vec<_>>()))
         }
         QuotaCommand::Set { target, size, soft, hard, admin } => {
-            let is_soft = (*soft || *hard).then_some(*soft);
-            let request = SetQuota { target: target.selector(), limit_bytes: *size, is_soft };
-            let quota = admin.call(endpoints::SET_QUOTA, &request)?;
+            let limit_type = soft.then_some(LimitType::Soft).or(hard.then_some(LimitType::Hard));
+            let put =
+                PutQuota { limit_bytes: Patch::Set(*size), limit_type, ..PutQuota::default() };
+            let quota = target.change(admin, Some(put))?;
             if admin.json {
                 return print_json(&quota);
             }
@@ -138,9 +156,13 @@ pub(crate) fn run(command: &QuotaCommand) -> Result<(), Failure> {
             print_line(&format!("Set the quota of {kind} {name} to {limit}. {used} is used{over}."))
         }
         QuotaCommand::Default { size, remove, within, admin } => {
-            let (tenant, is_change) = (within.tenant.clone(), *remove || size.is_some());
-            let request = DefaultQuota { tenant, is_change, limit_bytes: *size };
-            let defaults = admin.call(endpoints::DEFAULT_QUOTA, &request)?;
+            let admin = admin.in_tenant(within.tenant.as_deref())?;
+            let mut wanted = QuotaDefaults::default();
+            wanted.user_limit_bytes = *size;
+            let defaults: QuotaDefaults = match *remove || size.is_some() {
+                true => admin.send(Method::PUT, "/quotas/defaults", &wanted)?,
+                false => admin.get("/quotas/defaults")?,
+            };
             if admin.json {
                 return print_json(&defaults);
             }
@@ -150,7 +172,7 @@ pub(crate) fn run(command: &QuotaCommand) -> Result<(), Failure> {
             })
         }
         QuotaCommand::Remove { target, admin } => {
-            let quota = admin.call(endpoints::REMOVE_QUOTA, &target.selector())?;
+            let quota = target.change(admin, None)?;
             if admin.json {
                 return print_json(&quota);
             }

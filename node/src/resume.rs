@@ -2,9 +2,11 @@
 //!
 //! They start paused so that a test copy of a cluster sends no mail and deletes no data.
 
+use api_types::v1::restore::{PausedIntegrations, ResumeIntegrations};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use node_assembly::socket::{Integration, ResumeIntegrations, endpoints};
+use hyper::Method;
+use node_assembly::socket::Integration;
 use serde_json::json;
 
 use crate::failure::{Failure, warn};
@@ -26,7 +28,7 @@ fn kinds() -> PossibleValuesParser {
 
 pub(crate) fn run(ResumeArgs { kinds, admin }: &ResumeArgs) -> Result<(), Failure> {
     let request = ResumeIntegrations { integrations: kinds.clone() };
-    let left = admin.call(endpoints::RESUME, &request)?;
+    let left: PausedIntegrations = admin.send(Method::POST, "/cluster/resume", &request)?;
     if let Some(warning) = &left.backup_warning {
         warn(warning);
     }

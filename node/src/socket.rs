@@ -1,5 +1,6 @@
 //! The client with which admin commands call a running node: HTTP over the private Unix socket in
-//! its data directory.
+//! its data directory. It calls REST routes by their path, and the socket's own endpoints by their
+//! declaration.
 //!
 //! File permissions are the only authentication. An error response becomes a [`Failure`] whose exit
 //! code follows from the HTTP status.
@@ -13,10 +14,13 @@ use bytes::Bytes;
 use clap::Args;
 use futures_util::TryFutureExt;
 use http_body_util::{BodyExt, Full};
-use hyper::Request;
+use hyper::{Method, Request};
 use hyper_util::rt::TokioIo;
 use node_assembly::socket::endpoints::{Endpoint, Input};
-use node_assembly::socket::{KeyRequest, endpoints};
+use node_assembly::socket::{
+    InTenant, KeyRequest, NamedPartner, NamedUser, TENANT_HEADER, UserLine, endpoints,
+};
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::mpsc::Sender;
@@ -52,6 +56,9 @@ pub(crate) struct AdminClient {
     /// Print JSON instead of text
     #[arg(long, help_heading = GLOBAL_OPTIONS)]
     pub(crate) json: bool,
+    /// The tenant in which REST routes act.
+    #[arg(skip)]
+    tenant_id: Option<String>,
 }
 
 /// Reads a response into its type. A missing field is an error.
@@ -65,10 +72,12 @@ fn unreadable(error: &serde_json::Error) -> Failure {
 }
 
 const RESPONSE_MAX: usize = 64 << 20;
+/// The query for a whole list in one page, which only the operator may ask for.
+pub(crate) const WHOLE_LIST: &str = "limit=4294967295";
 
 impl AdminClient {
     pub(crate) fn new(data_dir: PathBuf) -> Self {
-        Self { data_dir, json: false }
+        Self { data_dir, json: false, tenant_id: None }
     }
 
     /// Returns the flag that makes a suggested command reach the same node.
@@ -85,17 +94,85 @@ impl AdminClient {
         Ok(self.call(endpoints::CHECK_KEYS, &KeyRequest::default())?.data_dirs)
     }
 
-    /// Blocks on [`Self::call_async`]. Must not be called inside a runtime.
+    /// Returns the id of the named tenant, or of the first one.
+    pub(crate) fn find_tenant(&self, name: Option<&str>) -> Result<String, Failure> {
+        Ok(self.call(endpoints::FIND_TENANT, &InTenant { tenant: name.map(str::to_owned) })?.id)
+    }
+
+    /// Returns the id of the named partner, or of the first one.
+    pub(crate) fn find_partner(&self, name: Option<&str>) -> Result<String, Failure> {
+        let named = NamedPartner { partner: name.map(str::to_owned) };
+        Ok(self.call(endpoints::FIND_PARTNER, &named)?.id)
+    }
+
+    /// Returns a client that acts in the named tenant, or in the first one.
+    pub(crate) fn in_tenant(&self, name: Option<&str>) -> Result<Self, Failure> {
+        Ok(Self { tenant_id: Some(self.find_tenant(name)?), ..self.clone() })
+    }
+
+    /// Finds a user by address or id. Also returns a client that acts in the user's tenant.
+    pub(crate) fn find_user(
+        &self,
+        tenant: Option<&str>,
+        user: &str,
+    ) -> Result<(Self, UserLine), Failure> {
+        let named = NamedUser { tenant: tenant.map(str::to_owned), user: user.to_owned() };
+        let user = self.call(endpoints::FIND_USER, &named)?;
+        Ok((Self { tenant_id: Some(user.tenant_id.clone()), ..self.clone() }, user))
+    }
+
+    /// Blocks on [`Self::get_async`].
+    pub(crate) fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
+        wait(self.get_async(path))
+    }
+
+    /// Reads a REST route. Its path is relative to `/api/v1`.
+    pub(crate) async fn get_async<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
+        self.rest(Method::GET, path, Bytes::new()).await
+    }
+
+    /// Sends JSON to a REST route, or no body for `()`.
+    pub(crate) fn send<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        body: &impl Serialize,
+    ) -> Result<T, Failure> {
+        let body = serde_json::to_value(body).map_err(|error| unsendable(&error))?;
+        let body = if body.is_null() { Bytes::new() } else { body.to_string().into() };
+        wait(self.rest(method, path, body))
+    }
+
+    /// Posts the content of a file to a REST route.
+    pub(crate) fn upload<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        content: Vec<u8>,
+    ) -> Result<T, Failure> {
+        wait(self.rest(Method::POST, path, content.into()))
+    }
+
+    async fn rest<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        body: Bytes,
+    ) -> Result<T, Failure> {
+        let mut request =
+            Request::builder().method(method).uri(format!("/api/v1{path}")).header("host", "node");
+        if let Some(id) = &self.tenant_id {
+            request = request.header(TENANT_HEADER, id);
+        }
+        self.fetch(request.body(body).map_err(|error| unsendable(&error))?).await
+    }
+
+    /// Blocks on [`Self::call_async`].
     pub(crate) fn call<I: Input, T: DeserializeOwned>(
         &self,
         endpoint: Endpoint<I, Json<T>>,
         request: &I::Value,
     ) -> Result<T, Failure> {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()
-            .map_err(|error| Failure::because("cannot start the runtime", &error))?;
-        block_on(&runtime, self.call_async(endpoint, request))
+        wait(self.call_async(endpoint, request))
     }
 
     pub(crate) async fn call_async<I: Input, T: DeserializeOwned>(
@@ -103,16 +180,22 @@ impl AdminClient {
         endpoint: Endpoint<I, Json<T>>,
         request: &I::Value,
     ) -> Result<T, Failure> {
+        self.fetch(encode(endpoint, request)?).await
+    }
+
+    /// A response without a body is read as `null`.
+    async fn fetch<T: DeserializeOwned>(&self, request: Request<Bytes>) -> Result<T, Failure> {
         let mut bytes = Vec::new();
-        let mut sink = |part: &[u8]| {
-            bytes.extend_from_slice(part);
-            if bytes.len() > RESPONSE_MAX {
-                return Err(Failure::new(Exit::Failed, "the node's response is too large"));
-            }
-            Ok(())
+        let sink = |part: Bytes| {
+            bytes.extend_from_slice(&part);
+            std::future::ready(match bytes.len() > RESPONSE_MAX {
+                true => Err(Failure::new(Exit::Failed, "the node's response is too large")),
+                false => Ok(()),
+            })
         };
-        self.stream(endpoint, request, &mut sink).await?;
-        serde_json::from_slice(&bytes).map_err(|error| unreadable(&error))
+        exchange(&self.data_dir.join(SOCKET), request, sink).await?;
+        let text = if bytes.is_empty() { b"null".as_slice() } else { bytes.as_slice() };
+        serde_json::from_slice(text).map_err(|error| unreadable(&error))
     }
 
     /// Passes the response body to `sink` as it arrives.
@@ -144,9 +227,25 @@ fn encode<I: Input, O>(
     endpoint: Endpoint<I, O>,
     value: &I::Value,
 ) -> Result<Request<Bytes>, Failure> {
-    endpoint
-        .request(value)
-        .map_err(|error| Failure::because("the request to the node failed", &*error))
+    endpoint.request(value).map_err(|error| unsendable(&*error))
+}
+
+/// Encodes the parameters of a REST route.
+pub(crate) fn query_string(query: &impl Serialize) -> Result<String, Failure> {
+    serde_urlencoded::to_string(query).map_err(|error| unsendable(&error))
+}
+
+fn unsendable(error: &(dyn std::error::Error + 'static)) -> Failure {
+    Failure::because("the request to the node failed", error)
+}
+
+/// Must not be called inside a runtime.
+fn wait<T>(call: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .map_err(|error| Failure::because("cannot start the runtime", &error))?;
+    block_on(&runtime, call)
 }
 
 async fn exchange<F: Future<Output = Result<(), Failure>>>(
@@ -202,7 +301,7 @@ async fn exchange<F: Future<Output = Result<(), Failure>>>(
         Value::Array(fields) => {
             let messages = fields.iter().filter_map(|field| {
                 let text = field["msg"].as_str()?;
-                let name = field["loc"][1].as_str();
+                let name = field["loc"][1].as_str().filter(|_| field["loc"][0] != "path");
                 Some(name.map_or(text.to_owned(), |name| format!("{name}: {text}")))
             });
             messages.collect::<Vec<_>>().join("; ")

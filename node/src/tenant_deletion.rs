@@ -1,11 +1,12 @@
 //! Commands that schedule, cancel and list tenant deletions. The cluster suspends the tenant at
 //! once, and purges its data in the background after a grace period.
 
-use clap::{Args, Subcommand};
-use node_assembly::socket::{
-    DeleteTenant, DeletionChange, ObjectId, TenantDeletion, TenantDeletionList,
-    TenantDeletionState, Tenants, endpoints,
+use api_types::v1::tenant_deletions::{
+    DeleteTenant, TenantDeletion, TenantDeletionList, TenantDeletionState,
 };
+use clap::{Args, Subcommand};
+use hyper::Method;
+use node_assembly::socket::endpoints;
 use node_base::Duration;
 use node_os::RealWorld;
 use node_world::World;
@@ -18,6 +19,7 @@ use crate::runtime::block_on;
 use crate::socket::AdminClient;
 
 const POLL: Duration = Duration::from_millis(200);
+const DELETIONS: &str = "/admin/tenant-deletions";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DeletionCommand {
@@ -59,20 +61,17 @@ pub(crate) struct DeleteArgs {
 
 pub(crate) fn run(command: &DeletionCommand) -> Result<(), Failure> {
     match command {
-        DeletionCommand::Delete(args) => {
-            let runtime = runtime()?;
-            block_on(&runtime, async { delete(&RealWorld::client(runtime.handle()), args).await })
-        }
+        DeletionCommand::Delete(args) => delete(args),
         DeletionCommand::CancelDeletion { tenant, admin } => {
-            let cancel = DeletionChange { tenant: tenant.clone(), request: None };
-            let response = admin.call(endpoints::CHANGE_DELETION, &cancel)?;
+            let id = find(admin, tenant)?;
+            admin.send::<()>(Method::DELETE, &format!("/admin/tenants/{id}/deletion"), &())?;
             match admin.json {
-                true => print_json(&response),
+                true => print_json(&json!({ "id": id })),
                 false => print_line(&format!("The tenant {tenant} will not be deleted.")),
             }
         }
         DeletionCommand::Deletions { admin } => {
-            let TenantDeletionList { deletions } = admin.call(endpoints::LIST_DELETIONS, &())?;
+            let TenantDeletionList { deletions } = admin.get(DELETIONS)?;
             if admin.json {
                 return print_json(&deletions);
             }
@@ -103,18 +102,35 @@ fn detail(deletion: &TenantDeletion) -> String {
     }
 }
 
-async fn delete(world: &World, args: &DeleteArgs) -> Result<(), Failure> {
+/// Also finds a tenant that is being purged, so that the node can say why it is too late.
+fn find(admin: &AdminClient, tenant: &str) -> Result<String, Failure> {
+    match admin.find_tenant(Some(tenant)) {
+        Err(unknown) if unknown.is_not_found() => {
+            let mut all = admin.get::<TenantDeletionList>(DELETIONS)?.deletions.into_iter();
+            let purged = all.find(|it| it.tenant_id == tenant || it.tenant_name == tenant);
+            purged.map(|deletion| deletion.tenant_id).ok_or(unknown)
+        }
+        found => found,
+    }
+}
+
+fn delete(args: &DeleteArgs) -> Result<(), Failure> {
     let DeleteArgs { tenant, confirm, grace_days, wait, admin } = args;
     if *wait && *grace_days != Some(0) {
         return Err(Failure::new(Exit::Usage, "--wait needs --grace-days 0"));
     }
     let request = DeleteTenant { confirm_name: confirm.clone(), grace_days: *grace_days };
-    let body = DeletionChange { tenant: tenant.clone(), request: Some(request) };
-    let ObjectId { id } = admin.call_async(endpoints::CHANGE_DELETION, &body).await?;
+    let id = find(admin, tenant)?;
+    admin.send::<()>(Method::PUT, &format!("/admin/tenants/{id}/deletion"), &request)?;
+    let runtime = runtime()?;
+    block_on(&runtime, async { follow(&RealWorld::client(runtime.handle()), args, &id).await })
+}
+
+async fn follow(world: &World, args: &DeleteArgs, id: &str) -> Result<(), Failure> {
+    let DeleteArgs { confirm, wait, admin, .. } = args;
     let mut reported = TenantDeletionState::Scheduled;
     loop {
-        let TenantDeletionList { deletions } =
-            admin.call_async(endpoints::LIST_DELETIONS, &()).await?;
+        let TenantDeletionList { deletions } = admin.get_async(DELETIONS).await?;
         let Some(deletion) = deletions.iter().find(|it| it.tenant_id == id) else { break };
         match &deletion.blocked_reason {
             Some(reason) => return Err(Failure::new(Exit::NotAllowed, reason.clone())),
@@ -127,7 +143,7 @@ async fn delete(world: &World, args: &DeleteArgs) -> Result<(), Failure> {
         }
         world.sleep(POLL).await;
     }
-    let Tenants { tenants } = admin.call_async(endpoints::LIST_TENANTS, &()).await?;
+    let tenants = admin.call_async(endpoints::LIST_TENANTS, &()).await?;
     if tenants.iter().any(|other| other.id == id) {
         return Err(Failure::new(Exit::Conflict, "the deletion was cancelled"));
     }

@@ -4,11 +4,16 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
-use node_assembly::socket::{
-    JobStatus, NewStatus, StartTenantExport, StartTenantImport, TenantTransfer, TenantTransferList,
-    TransferDirection, endpoints,
+use api_types::Patch;
+use api_types::v1::admin::{Tenant, TenantStatus};
+use api_types::v1::jobs::JobStatus;
+use api_types::v1::partners::PatchManagedTenant;
+use api_types::v1::transfers::{
+    StartTenantExport, StartTenantImport, TenantTransfer, TenantTransferList, TransferDirection,
 };
+use clap::{Args, Subcommand};
+use hyper::Method;
+use node_assembly::socket::endpoints;
 use node_base::{Duration, JobId};
 use node_os::RealWorld;
 
@@ -126,8 +131,8 @@ pub(crate) struct ImportArgs {
 
 pub(crate) fn run(command: &TransferCommand) -> Result<(), Failure> {
     match command {
-        TransferCommand::Suspend(args) => set_status(args, false),
-        TransferCommand::Activate(args) => set_status(args, true),
+        TransferCommand::Suspend(args) => set_status(args, TenantStatus::Suspended),
+        TransferCommand::Activate(args) => set_status(args, TenantStatus::Active),
         TransferCommand::Export(args) => export(args),
         TransferCommand::Import(args) => import(args),
         TransferCommand::Transfers { wait: Some(job), admin, .. } => wait(admin, &job.to_string()),
@@ -138,10 +143,15 @@ pub(crate) fn run(command: &TransferCommand) -> Result<(), Failure> {
     }
 }
 
-fn set_status(TenantArgs { tenant, admin }: &TenantArgs, is_active: bool) -> Result<(), Failure> {
-    let request = NewStatus { tenant: tenant.clone(), is_active };
-    let changed = admin.call(endpoints::SET_TENANT_STATUS, &request)?;
-    let status = if is_active { "active" } else { "suspended" };
+fn set_status(
+    TenantArgs { tenant, admin }: &TenantArgs,
+    status: TenantStatus,
+) -> Result<(), Failure> {
+    let mut patch = PatchManagedTenant::default();
+    patch.status = Patch::Set(status);
+    let path = format!("/admin/tenants/{}", admin.find_tenant(Some(tenant))?);
+    let changed: Tenant = admin.send(Method::PATCH, &path, &patch)?;
+    let status = json_name(&changed.status);
     if admin.json { print_json(&changed) } else { print_line(&format!("{tenant} is {status}.")) }
 }
 
@@ -151,9 +161,9 @@ fn export(
     let target = s3.target(to)?;
     key_file::check_outside_target(key_file, &target.location)?;
     let key = key_file::create(key_file, &admin.data_dirs()?, "ScaiDrive export key")?.to_text();
-    let request =
-        StartTenantExport { tenant_id: tenant.clone(), target, key, accept_loss: *accept_loss };
-    let started = admin.call(endpoints::EXPORT_TENANT, &request)?;
+    let tenant_id = admin.find_tenant(Some(tenant))?;
+    let request = StartTenantExport { tenant_id, target, key, accept_loss: *accept_loss };
+    let started: TenantTransfer = admin.send(Method::POST, "/admin/tenant-exports", &request)?;
     note(&format!("Keep {}: the archive cannot be read without it.", key_file.display()));
     if *no_wait { report(admin, &started) } else { wait(admin, &started.job_id) }
 }
@@ -166,25 +176,27 @@ fn import(args: &ImportArgs) -> Result<(), Failure> {
         accept_loss: args.accept_loss,
         tenant: args.tenant.clone(),
         snapshot: args.snapshot,
-        partner_id: args.partner.clone(),
+        partner_id: Some(args.admin.find_partner(args.partner.as_deref())?),
         name: args.name.clone(),
         activate: args.activate,
         follow: args.follow,
     };
-    let started = args.admin.call(endpoints::IMPORT_TENANT, &request)?;
+    let started: TenantTransfer =
+        args.admin.send(Method::POST, "/admin/tenant-imports", &request)?;
     started.notes.iter().for_each(|warning| note(warning));
     if args.no_wait { report(&args.admin, &started) } else { wait(&args.admin, &started.job_id) }
 }
 
 fn wait(admin: &AdminClient, job: &str) -> Result<(), Failure> {
     let runtime = runtime()?;
+    let path = format!("/admin/tenant-transfers/{job}");
     let again =
         format!("wait again with `scaidrived tenant transfers --wait {job}{}`", admin.flags());
     let transfer = block_on(&runtime, async {
         let world = RealWorld::client(runtime.handle());
         let (mut progress, mut shown) = (Progress::new(&world, "copied", 0), None);
         loop {
-            let transfer = match admin.call_async(endpoints::GET_TRANSFER, job).await {
+            let transfer = match admin.get_async::<TenantTransfer>(&path).await {
                 Err(failure) if failure.is_retryable() => return Err(failure.hint(again)),
                 response => response?,
             };
@@ -234,7 +246,7 @@ fn report(admin: &AdminClient, transfer: &TenantTransfer) -> Result<(), Failure>
 }
 
 fn list(admin: &AdminClient) -> Result<(), Failure> {
-    let TenantTransferList { transfers } = admin.call(endpoints::LIST_TRANSFERS, &())?;
+    let TenantTransferList { transfers } = admin.get("/admin/tenant-transfers")?;
     if admin.json {
         return print_json(&transfers);
     }

@@ -3,12 +3,11 @@
 //!
 //! The input has the released JSON field names. The printed labels say what each one means.
 
+use api_types::v1::cluster::{ClusterHealth, Node, NodeSeat};
 use node_assembly::socket::health::{
     DetailedHealthReport, HealthReport, TimeLeft, sum, weak_chunks,
 };
-use node_assembly::socket::{
-    ClusterHealth, ClusterLine, JobTotals, LoopLine, Node, NodeSeat, Status,
-};
+use node_assembly::socket::{ClusterLine, JobTotals, LoopLine, Status};
 
 use crate::output::{count, json_name, size, table, time};
 

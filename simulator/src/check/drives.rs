@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
-use api_types::v1::cluster_layout::{ClusterDrive, ClusterDriveList};
+use api_types::v1::cluster_layout::{ClusterDrive, ClusterDriveList, LayoutChange};
 use chunkstore_core::shard::ChunkKey;
-use node_assembly::socket::{LayoutChange, endpoints};
+use http::Request;
 use node_assembly::{OpError, Ops};
 use node_base::{Duration, NodeId};
 use raft_meta::Reader;
@@ -69,7 +69,9 @@ async fn try_drain(cluster: &Cluster, node: NodeId, defect: DriveDefect) -> Opti
         match find_drive(cluster, node).await.map(|drive| drive.usage).as_deref() {
             Some("drained") => break,
             Some("active") => {
-                let request = endpoints::APPLY_LAYOUT.request(&change).expect("plain data");
+                let body = serde_json::to_string(&change).expect("plain data");
+                let request =
+                    Request::post("/api/v1/cluster/layout/apply").body(body).expect("a valid URL");
                 drop(Box::pin(cluster.call_admin(node, request)).await);
             }
             _ => {}
@@ -88,7 +90,7 @@ async fn try_drain(cluster: &Cluster, node: NodeId, defect: DriveDefect) -> Opti
 }
 
 async fn find_drive(cluster: &Cluster, node: NodeId) -> Option<ClusterDrive> {
-    let request = endpoints::LIST_DRIVES.request(&()).expect("the request has no input");
+    let request = Request::get("/api/v1/cluster/drives").body(String::new()).expect("a valid URL");
     let response = Box::pin(cluster.call_admin(node, request)).await.ok()?;
     let list: ClusterDriveList = serde_json::from_slice(response.body()).ok()?;
     let path = folder(node, DRIVE);

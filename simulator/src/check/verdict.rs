@@ -3,8 +3,9 @@
 //!
 //! This check runs last, because some seeds delete the pack files, which hold the shards, for it.
 
+use api_types::v1::cluster::ClusterHealth;
 use chunkstore_core::shard::ChunkKey;
-use node_assembly::socket::{ClusterHealth, Status, endpoints, health};
+use node_assembly::socket::{Status, endpoints, health};
 use node_assembly::{OpError, Ops};
 use node_base::Duration;
 use raft_meta::Reader;

@@ -19,7 +19,7 @@ pub(crate) async fn run(actor: Actor) {
     let drained = Box::pin(drain_drive(&actor)).await;
     while actor.pause().await {
         match actor.range(0, 4) {
-            0 => drop(send::<Value>(&actor, "POST", "/cluster/layout/stage").await),
+            0 => drop(send::<Value>(&actor, "POST", "/api/v1/cluster/layout/stage").await),
             1 => drop(apply(&actor, json!({"apply_staged": true})).await),
             _ => drop(Box::pin(check(&actor, drained.as_deref())).await),
         }
@@ -39,14 +39,16 @@ pub(crate) async fn run(actor: Actor) {
 async fn apply(actor: &Actor, mut change: Value) -> Option<()> {
     change["accept_lower_tolerance"] = true.into();
     let node = *actor.pick(&actor.client.cluster.nodes())?;
-    Box::pin(admin_request(actor, node, "POST", "/cluster/layout/apply", change.clone())).await?;
+    Box::pin(admin_request(actor, node, "POST", "/api/v1/cluster/layout/apply", change.clone()))
+        .await?;
     actor.client.cluster.note(format_args!("layout change: {change}"));
     Some(())
 }
 
 /// Returns the drive's id once its drain is acknowledged. Each node keeps its first drive.
 async fn drain_drive(actor: &Actor) -> Option<String> {
-    let list = poll(actor, || send::<ClusterDriveList>(actor, "GET", "/cluster/drives")).await?;
+    let list =
+        poll(actor, || send::<ClusterDriveList>(actor, "GET", "/api/v1/cluster/drives")).await?;
     let pairs = list.drives.windows(2).filter(|it| it[0].node_id == it[1].node_id);
     let ids = pairs.filter(|it| it[1].path.is_some()).filter_map(|it| it[1].id.clone());
     let id = actor.pick(&ids.collect::<Vec<_>>())?.clone();

@@ -25,6 +25,7 @@ const KEY: SecretKey = SecretKey::from_bytes([60; 32]);
 const NAME: &str = "moving";
 const EXPORTED: &str = "/exported";
 const RECEIVED: &str = "/received";
+const TRANSFERS: &str = "/api/v1/admin/tenant-transfers";
 
 pub(super) async fn run(admin: &JsonClient, partner: &str) -> Option<()> {
     let tenants = format!("/admin/partners/{partner}/tenants");
@@ -32,8 +33,7 @@ pub(super) async fn run(admin: &JsonClient, partner: &str) -> Option<()> {
     Box::pin(round_trip(admin, &tenant)).await;
     // The final checks expect no unfinished job, and no content in other tenants.
     let actor = admin.actor();
-    let list: Option<TenantTransferList> =
-        poll(actor, || send(actor, "GET", "/tenant-transfers")).await;
+    let list: Option<TenantTransferList> = poll(actor, || send(actor, "GET", TRANSFERS)).await;
     for transfer in list?.transfers.iter().filter(|it| !has_ended(it.state)) {
         let path = format!("/tenant-transfers/{}", transfer.job_id);
         poll(actor, || send::<Value>(actor, "DELETE", &path)).await;
@@ -51,7 +51,7 @@ async fn round_trip(admin: &JsonClient, tenant: &str) -> Option<()> {
     let node = poll(actor, || async { leader(actor) }).await?;
     create_directory(actor, node, EXPORTED.into()).await?;
     let body = json!({"tenant_id": tenant, "target": {"location": EXPORTED}, "key": KEY.to_text()});
-    transfer(actor, || Some(node), "/tenant-exports", &body).await?;
+    transfer(actor, || Some(node), "/api/v1/admin/tenant-exports", &body).await?;
     let (machine, archive) = (cluster.machine(), Path::new("archive"));
     on_disk(actor, node, move |disk| copy((disk, EXPORTED.as_ref()), (machine.disk(), archive)))
         .await?;
@@ -66,7 +66,7 @@ async fn round_trip(admin: &JsonClient, tenant: &str) -> Option<()> {
         on_disk(actor, node, move |to| copy((from.disk(), archive), (to, RECEIVED.as_ref()))).await;
     }
     let body = json!({"target": {"location": RECEIVED}, "key": KEY.to_text()});
-    transfer(actor, || leader(actor), "/tenant-imports", &body).await?;
+    transfer(actor, || leader(actor), "/api/v1/admin/tenant-imports", &body).await?;
     sample.check(&user(actor, tenant).await, &sample.share, "an import").await;
     Box::pin(keys?.check(admin, "an import")).await
 }
@@ -95,7 +95,7 @@ async fn transfer(
     let start = || async { admin_request(actor, node()?, "POST", path, body.clone()).await };
     let started: Value = serde_json::from_slice(&poll(actor, start).await?).ok()?;
     let ended = || async {
-        let list: TenantTransferList = send(actor, "GET", "/tenant-transfers").await?;
+        let list: TenantTransferList = send(actor, "GET", TRANSFERS).await?;
         list.transfers.into_iter().find(|it| started["job_id"] == it.job_id && has_ended(it.state))
     };
     let ended = poll(actor, ended).await?;

@@ -167,16 +167,6 @@ impl ClusterOps<'_> {
         Ok(())
     }
 
-    /// Limits each node's repair traffic. `None` removes the limit.
-    ///
-    /// # Errors
-    /// If the rate is too low.
-    pub async fn set_repair_rate(self, bytes_per_second: Option<u64>) -> Result<(), OpError> {
-        let set = command::cluster::SetRepairRate { bytes_per_second };
-        self.ops.propose_as_node(set).await?;
-        Ok(())
-    }
-
     /// Waits until a removed node is no longer a voter. The operator turns it off next, which
     /// before then could cost the quorum.
     ///

@@ -151,14 +151,6 @@ impl QuotaOps<'_> {
             .await
     }
 
-    /// Returns a tenant's default quota for users, in bytes.
-    ///
-    /// # Errors
-    /// If the cluster has no leader or the metadata cannot be read.
-    pub async fn user_default(self, tenant: TenantId) -> Result<Option<u64>, OpError> {
-        self.ops.read_linearizable(move |tables| quota::user_default(tables, tenant)).await
-    }
-
     /// Returns the targets of a kind that have this id or, ignoring case, this name. Several shares
     /// can have one name.
     ///

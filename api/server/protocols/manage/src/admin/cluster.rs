@@ -1,14 +1,12 @@
-//! The cluster's nodes, and the defaults and errors of membership changes.
+//! The cluster's nodes, and the errors of membership changes.
 
 use std::collections::BTreeMap;
 
 use api_http::error::ApiError;
 use api_ops::OpError;
 use api_ops::meta::Refusal;
-use api_ops::meta::query::belonging;
 use api_ops::meta::table::cluster::DesiredRole;
 use api_types::v1::cluster::{GarbageStatus, Node};
-use api_types::v1::cluster::{OpenJoinToken, OpenJoinTokenList};
 use api_types::v1::cluster_layout::ClusterDriveList;
 use node_base::{NodeId, feature};
 use serde::{Deserialize, Serialize};
@@ -16,10 +14,6 @@ use serde::{Deserialize, Serialize};
 use super::cluster_layout::drive_list;
 use crate::present;
 use crate::state::ApiState;
-
-/// The default lifetime and number of uses of a join token.
-pub(crate) const SECONDS: u32 = 3_600;
-pub(crate) const USES: u32 = 1;
 
 /// A node of the cluster, as the public API shows it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -161,17 +155,4 @@ pub(crate) async fn explain_role_error(
         format!("Node {node} still holds needed data. Run `scaidrived drain {node}` first")
     };
     Ok(format!("{reason}; forcing the removal may lose data."))
-}
-
-/// Returns the join tokens that can still admit a node. The caller checks the authority.
-pub(crate) async fn open_join_tokens(state: &ApiState) -> Result<OpenJoinTokenList, OpError> {
-    let now = state.ops.world.wall();
-    let tokens = state.ops.read_linearizable(move |t| belonging::join_tokens(t, now)).await?;
-    let join_tokens = tokens.into_iter().map(|token| OpenJoinToken {
-        id: token.id,
-        expires_at: token.row.expires_at.into(),
-        uses_left: token.row.uses_left,
-        created_by: token.created_by,
-    });
-    Ok(OpenJoinTokenList { join_tokens: join_tokens.collect() })
 }

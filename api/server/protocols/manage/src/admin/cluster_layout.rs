@@ -1,24 +1,17 @@
-//! Lists drives, and previews and applies layout changes. The caller checks the authority.
+//! Lists drives, and estimates the effect of layout changes. The caller checks the authority.
 
 use api_http::error::ApiError;
 use api_ops::layout::{DriveCondition, DriveReport, StorageReport};
-use api_ops::meta::command::cluster::{EditLayout, StageLayout};
 use api_ops::meta::table::cluster::{DesiredRole, LayoutEdit, Node};
-use api_ops::{Authority, ClusterStatus, OpError};
+use api_ops::{ClusterStatus, OpError};
 use api_types::v1::cluster_layout::{
     ClusterDrive, ClusterDriveList, LayoutChange, LayoutPreview, NodeSpacePreview,
 };
-use axum::Json;
 use node_base::{DriveId, DriveLayout, NodeId};
 
 use crate::state::ApiState;
 
-pub(crate) async fn list_drives(state: &ApiState) -> Result<Json<ClusterDriveList>, ApiError> {
-    let status = Box::pin(state.ops.cluster().cluster_status()).await?;
-    Ok(Json(drive_list(&status, &Box::pin(state.ops.layout().report(&status)).await?)))
-}
-
-pub(super) fn drive_list(status: &ClusterStatus, report: &StorageReport) -> ClusterDriveList {
+pub(crate) fn drive_list(status: &ClusterStatus, report: &StorageReport) -> ClusterDriveList {
     let mut list = ClusterDriveList::default();
     (list.usable_bytes, list.usable_free_bytes) = report.usable_bytes().unzip();
     list.is_staged = report.inputs.is_staged();
@@ -69,7 +62,7 @@ fn usage(status: &ClusterStatus, report: &StorageReport, node: &Node, id: DriveI
     }
 }
 
-fn parse(change: &LayoutChange) -> Result<LayoutEdit, ApiError> {
+pub(crate) fn parse(change: &LayoutChange) -> Result<LayoutEdit, ApiError> {
     let ids = |field, texts: &[String]| {
         let ids = texts.iter().map(|text| u128::from_str_radix(text, 16).map(DriveId));
         let invalid = |_| ApiError::invalid("body", &[field], "A drive id has 32 hex digits.");
@@ -86,7 +79,10 @@ fn parse(change: &LayoutChange) -> Result<LayoutEdit, ApiError> {
     })
 }
 
-async fn estimate(state: &ApiState, edit: &LayoutEdit) -> Result<LayoutPreview, OpError> {
+pub(crate) async fn estimate(
+    state: &ApiState,
+    edit: &LayoutEdit,
+) -> Result<LayoutPreview, OpError> {
     let estimate = Box::pin(state.ops.layout().preview(edit)).await?;
     let mut it = LayoutPreview::default();
     [it.profile_before, it.profile_after] = estimate.profiles.map(|profile| profile.to_string());
@@ -105,14 +101,7 @@ async fn estimate(state: &ApiState, edit: &LayoutEdit) -> Result<LayoutPreview, 
     Ok(it)
 }
 
-pub(crate) async fn preview(
-    state: &ApiState,
-    change: &LayoutChange,
-) -> Result<Json<LayoutPreview>, ApiError> {
-    Ok(Json(estimate(state, &parse(change)?).await?))
-}
-
-fn require_fit(preview: &LayoutPreview) -> Result<(), ApiError> {
+pub(crate) fn require_fit(preview: &LayoutPreview) -> Result<(), ApiError> {
     let Some(node) = preview.nodes.iter().find(|node| !node.fits) else { return Ok(()) };
     let message = format!(
         "The change does not fit: node {} would hold {} MiB, but has space for {} MiB. Add a \
@@ -133,29 +122,4 @@ pub(crate) async fn require_space_for_drain(
         Err(OpError::Refused(_)) => Ok(()),
         preview => require_fit(&preview?),
     }
-}
-
-pub(crate) async fn apply(
-    state: &ApiState,
-    authority: Authority<'_>,
-    change: &LayoutChange,
-) -> Result<Json<LayoutPreview>, ApiError> {
-    let edit = parse(change)?;
-    let preview = estimate(state, &edit).await?;
-    if !change.force {
-        require_fit(&preview)?;
-    }
-    if preview.lowers_tolerance && !change.accept_lower_tolerance {
-        let message = "The cluster would tolerate fewer failures. Confirm that to go on.";
-        return Err(ApiError::invalid("body", &["accept_lower_tolerance"], message));
-    }
-    state.ops.propose_as(authority, EditLayout { edit }).await?;
-    // The caller follows the change in this node's replica.
-    state.ops.read_linearizable(|_| Ok(())).await?;
-    Ok(Json(preview))
-}
-
-pub(crate) async fn stage(state: &ApiState, authority: Authority<'_>) -> Result<(), ApiError> {
-    state.ops.propose_as(authority, StageLayout {}).await?;
-    Ok(state.ops.read_linearizable(|_| Ok(())).await?)
 }

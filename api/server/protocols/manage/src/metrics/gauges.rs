@@ -219,43 +219,19 @@ fn drives(page: &mut Page, stats: &StorageStats) {
     page.gauges(("drive_scrub_seconds", "drive"), "Age of a drive's current scrub cycle", ages);
 }
 
-/// Version 0.1.0 exported these counts as gauges. OpenMetrics does not allow a gauge `x` beside a
-/// counter `x_total`, so the counters have other names.
 fn totals(page: &mut Page, stats: &StorageStats) {
-    for (counter, gauge, help, value) in [
-        (
-            "shards_repaired",
-            "shards_mended",
-            "Shards that this node rebuilt",
-            stats.repaired_shards,
-        ),
-        (
-            "chunks_reencoded",
-            "chunks_recoded",
-            "Chunks that this node re-encoded",
-            stats.reencoded_chunks,
-        ),
-        (
-            "compaction_reclaimed_bytes",
-            "compacted_bytes",
-            "Bytes that compaction reclaimed",
-            stats.compacted_bytes,
-        ),
-        (
-            "peer_call_failures",
-            "store_failed_calls",
-            "Shard requests to other nodes that failed",
-            stats.failed_calls,
-        ),
+    for (name, help, value) in [
+        ("shards_repaired", "Shards that this node rebuilt", stats.repaired_shards),
+        ("chunks_reencoded", "Chunks that this node re-encoded", stats.reencoded_chunks),
+        ("compaction_reclaimed_bytes", "Bytes that compaction reclaimed", stats.compacted_bytes),
+        ("peer_call_failures", "Shard requests to other nodes that failed", stats.failed_calls),
         (
             "peer_messages_rejected",
-            "store_refused_messages",
             "Shard messages that were malformed or from another cluster",
             stats.refused_messages,
         ),
     ] {
-        page.counter(counter, help, value);
-        page.gauge(gauge, &format!("Deprecated: use scaidrive_{counter}_total"), value);
+        page.counter(name, help, value);
     }
 }
 

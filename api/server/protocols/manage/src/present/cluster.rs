@@ -17,15 +17,6 @@ pub const fn seat(row: DesiredRole) -> NodeSeat {
     }
 }
 
-pub const fn seat_row(seat: NodeSeat) -> DesiredRole {
-    match seat {
-        NodeSeat::MayVote => DesiredRole::MayVote,
-        NodeSeat::Learns => DesiredRole::Learns,
-        NodeSeat::Drains => DesiredRole::Drains,
-        NodeSeat::Removed => DesiredRole::Removed,
-    }
-}
-
 /// Returns the nodes that have not been removed.
 pub fn members(status: &Status) -> impl Iterator<Item = &NodeStatus> {
     status.nodes.iter().filter(|node| node.row.desired_role != DesiredRole::Removed)

@@ -14,6 +14,7 @@ pub mod people;
 pub mod quota;
 pub mod share;
 pub mod sharing;
+pub(crate) mod transfer;
 
 pub use api_files::present::{
     audit, change, job, link, permission, rendition, search, seen, sender,

@@ -1,16 +1,12 @@
-//! The method, path, request and response of each endpoint, for the router and the command line.
+//! The endpoints that only the admin socket has, for its router and the command line.
 
 use std::marker::PhantomData;
 
 use api_http::extract::{JsonBody, Query};
 use api_identity::auth::{FindingStatus, TrialIdentity};
-use api_types::v1::accounts::{UserImportReport, Welcome};
-use api_types::v1::brand::Brand;
-use api_types::v1::cluster::OpenJoinTokenList;
-use api_types::v1::cluster_layout::{ClusterDriveList, LayoutChange, LayoutPreview};
-use api_types::v1::guests::GuestList;
-use api_types::v1::lost_files::{LostFileList, LostFilesQuery};
-use api_types::v1::quotas::QuotaDefaults;
+use api_types::v1::accounts::Welcome;
+use api_types::v1::admin::Tenant;
+use api_types::v1::transfers::TenantTransfer;
 use axum::Json;
 use axum::body::Body;
 use axum::extract::Path;
@@ -20,25 +16,18 @@ use bytes::Bytes;
 use http::{Method, Request};
 use serde::Serialize;
 
-use super::accounts::{ImportRequest, WelcomeRequest};
 use super::antivirus::{AntivirusStatus, EnableAntivirus, StartVirusScan};
-use super::brand::BrandRequest;
 use super::certificate::CertificateStatus;
 use super::clock::{ClockChange, ResetClock};
-use super::guests::GuestChange;
 use super::health::{StopRequest, StopVerdict};
 use super::{
-    AccountLink, AddUserRequest, BackupEntriesQuery, BackupEntryList, BackupKeys,
-    BackupKeysRequest, BackupMatchList, BackupMatchesQuery, BackupPin, BackupRestore, BackupRun,
-    BackupSchedule, BackupSnapshotList, BackupStatus, ChunksRequest, CreatedUser, DefaultQuota,
-    DeletionChange, EncryptionStatus, InTarget, InTenant, Job, JoinToken, JoinTokenRequest,
-    KeyCheck, KeyRequest, LinkAllRequest, LinkRequest, LinkedAccounts, LostBatch, NamedUser,
-    NewPartner, NewPassword, NewRole, NewStatus, NewTenant, ObjectId, OmittedKeys, Partners,
-    PatchBackupSchedule, PausedIntegrations, PinRequest, QuotaLine, QuotaList, QuotaSelector,
-    RepairRateRequest, ResumeIntegrations, RoleChange, RoleRequest, Rotation, ScrubRequest,
-    ScrubStep, SetPassword, SetQuota, StartBackupRestore, StartBackupRun, StartTenantExport,
-    StartTenantImport, Status, TenantDeletionList, TenantTransfer, TenantTransferList, Tenants,
-    Token, TokenRequest, UserLine, Users,
+    AddUserRequest, BackupEntriesQuery, BackupEntryList, BackupKeys, BackupKeysRequest,
+    BackupMatchList, BackupMatchesQuery, BackupPin, BackupRestore, BackupRun, BackupSchedule,
+    BackupSnapshotList, BackupStatus, ChunksRequest, CreatedUser, InTarget, InTenant, Job,
+    KeyCheck, KeyRequest, LostBatch, NamedPartner, NamedUser, NewPassword, NewRole, ObjectId,
+    OmittedKeys, PatchBackupSchedule, PinRequest, QuotaList, QuotaSelector, RoleChange, Rotation,
+    ScrubRequest, ScrubStep, SetPassword, StartBackupRestore, StartBackupRun, Status, Token,
+    TokenRequest, UserLine,
 };
 
 macro_rules! endpoints {
@@ -50,43 +39,21 @@ macro_rules! endpoints {
 }
 
 endpoints! {
+    FIND_TENANT: GET "/lookup/tenant", Query<InTenant> => Json<ObjectId>;
+    FIND_PARTNER: GET "/lookup/partner", Query<NamedPartner> => Json<ObjectId>;
+    FIND_USER: GET "/lookup/user", Query<NamedUser> => Json<UserLine>;
     CREATE_TOKEN: POST "/token", JsonBody<TokenRequest> => Json<Token>;
     ROTATE_SIGNING_KEY: POST "/keys/rotate", Query<Rotation> => Json<ObjectId>;
-    LIST_USERS: GET "/users", Query<InTenant> => Json<Users>;
     ADD_USER: POST "/users", JsonBody<AddUserRequest> => Json<CreatedUser>;
+    INVITE_USER: POST "/users/invite", JsonBody<AddUserRequest> => Json<Welcome>;
     SET_PASSWORD: POST "/users/passwd", JsonBody<NewPassword> => Json<SetPassword>;
-    RESET_SECOND_FACTOR: POST "/users/reset-second-factor", JsonBody<NamedUser> => Json<UserLine>;
     SET_ROLE: POST "/users/role", JsonBody<NewRole> => Json<RoleChange>;
-    LIST_GUESTS: GET "/guests", Query<InTenant> => Json<GuestList>;
-    CHANGE_GUEST: POST "/guests", JsonBody<GuestChange> => Json<ObjectId>;
-    WELCOME_USER: POST "/users/welcome", JsonBody<WelcomeRequest> => Json<Welcome>;
-    IMPORT_USERS: POST "/users/import", ImportRequest => Json<UserImportReport>;
-    LINK_ACCOUNT: POST "/users/link", JsonBody<LinkRequest> => Json<AccountLink>;
-    LINK_ALL_ACCOUNTS: POST "/users/link-all", JsonBody<LinkAllRequest> => Json<LinkedAccounts>;
     CHECK_IDENTITY: POST "/identity/check", JsonBody<TrialIdentity> => Json<Findings>;
-    LIST_PARTNERS: GET "/partners", () => Json<Partners>;
-    ADD_PARTNER: POST "/partners", JsonBody<NewPartner> => Json<ObjectId>;
     SHOW_QUOTAS: POST "/quotas/show", JsonBody<QuotaSelector> => Json<QuotaList>;
-    SET_QUOTA: POST "/quotas/set", JsonBody<SetQuota> => Json<QuotaLine>;
-    DEFAULT_QUOTA: POST "/quotas/default", JsonBody<DefaultQuota> => Json<QuotaDefaults>;
-    REMOVE_QUOTA: POST "/quotas/remove", JsonBody<QuotaSelector> => Json<QuotaLine>;
-
-    LIST_TENANTS: GET "/tenants", () => Json<Tenants>;
-    ADD_TENANT: POST "/tenants", JsonBody<NewTenant> => Json<ObjectId>;
-    UPDATE_BRAND: POST "/brand", JsonBody<BrandRequest> => Json<Brand>;
-    SET_TENANT_STATUS: POST "/tenants/status", JsonBody<NewStatus> => Json<ObjectId>;
-    LIST_DELETIONS: GET "/tenants/deletions", () => Json<TenantDeletionList>;
-    CHANGE_DELETION: POST "/tenants/deletions", JsonBody<DeletionChange> => Json<ObjectId>;
-    EXPORT_TENANT: POST "/tenant-exports", JsonBody<StartTenantExport> => Json<TenantTransfer>;
-    IMPORT_TENANT: POST "/tenant-imports", JsonBody<StartTenantImport> => Json<TenantTransfer>;
-    LIST_TRANSFERS: GET "/tenant-transfers", () => Json<TenantTransferList>;
-    GET_TRANSFER: GET "/tenant-transfers/{id}", Path<String> => Json<TenantTransfer>;
+    LIST_TENANTS: GET "/tenants", () => Json<Vec<Tenant>>;
     CANCEL_TRANSFER: DELETE "/tenant-transfers/{id}", Path<String> => Json<TenantTransfer>;
 
     STATUS: GET "/status", () => Json<Status>;
-    CREATE_JOIN_TOKEN: POST "/cluster/join-token", JsonBody<JoinTokenRequest> => Json<JoinToken>;
-    LIST_JOIN_TOKENS: GET "/cluster/join-tokens", () => Json<OpenJoinTokenList>;
-    REVOKE_JOIN_TOKEN: DELETE "/cluster/join-tokens/{id}", Path<String> => Json<()>;
     CONFIRM_CLOCK: POST "/cluster/clock/confirm", () => Json<ClockChange>;
     RESET_CLOCK: POST "/cluster/clock/reset", JsonBody<ResetClock> => Json<ClockChange>;
     CERTIFICATE: GET "/certificate", () => Json<CertificateStatus>;
@@ -96,22 +63,13 @@ endpoints! {
     ENABLE_ANTIVIRUS: PUT "/antivirus", JsonBody<EnableAntivirus> => Json<AntivirusStatus>;
     DISABLE_ANTIVIRUS: DELETE "/antivirus", () => Json<AntivirusStatus>;
     START_VIRUS_SCAN: POST "/antivirus/scans", JsonBody<StartVirusScan> => Json<AntivirusStatus>;
-    SET_NODE_ROLE: POST "/cluster/seat", JsonBody<RoleRequest> => Json<RoleRequest>;
-    LIST_DRIVES: GET "/cluster/drives", () => Json<ClusterDriveList>;
+    DEMOTE_NODE: POST "/cluster/nodes/{id}/demote", Path<String> => Json<()>;
+    FORCE_DRAIN: POST "/cluster/nodes/{id}/force-drain", Path<String> => Json<()>;
     MAY_STOP: POST "/cluster/may-stop", JsonBody<StopRequest> => Json<StopVerdict>;
-    STAGE_LAYOUT: POST "/cluster/layout/stage", () => Json<()>;
-    PREVIEW_LAYOUT: POST "/cluster/layout/preview", JsonBody<LayoutChange> => Json<LayoutPreview>;
-    APPLY_LAYOUT: POST "/cluster/layout/apply", JsonBody<LayoutChange> => Json<LayoutPreview>;
-    SET_REPAIR_RATE: POST "/cluster/repair-rate",
-        JsonBody<RepairRateRequest> => Json<RepairRateRequest>;
-    RESUME: POST "/cluster/resume", JsonBody<ResumeIntegrations> => Json<PausedIntegrations>;
     /// Runs one step. The client repeats it until nothing is left.
     SCRUB: POST "/scrub", JsonBody<ScrubRequest> => Json<ScrubStep>;
-    LIST_LOST_FILES: POST "/lost-files", JsonBody<LostFilesQuery> => Json<LostFileList>;
-    ENCRYPTION_STATUS: GET "/encryption", () => Json<EncryptionStatus>;
     CHECK_KEYS: POST "/encryption/check", JsonBody<KeyRequest> => Json<KeyCheck>;
     ENABLE_ENCRYPTION: POST "/encryption/enable", JsonBody<KeyRequest> => Json<()>;
-    ROTATE_TENANT_KEYS: POST "/encryption/rotate", JsonBody<KeyRequest> => Json<()>;
     ROTATE_ROOT_KEY: POST "/encryption/rotate-root", JsonBody<KeyRequest> => Json<()>;
     REWRAP_ROOT_KEY: POST "/encryption/rewrap", JsonBody<KeyRequest> => Json<()>;
 

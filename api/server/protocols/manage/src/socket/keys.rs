@@ -1,11 +1,10 @@
-//! Enables encryption, and rotates and rewraps its keys.
+//! Enables encryption, and rotates and rewraps its root key.
 
 use std::path::PathBuf;
 
 use api_http::error::ApiError;
 use api_http::extract::JsonBody;
-use api_ops::{Authority, OpError};
-use api_types::v1::encryption::EncryptionStatus;
+use api_ops::OpError;
 use api_types::v1::error::ErrorCode;
 use axum::Json;
 use axum::extract::State;
@@ -26,7 +25,6 @@ pub struct KeyCheck {
 #[serde(default, deny_unknown_fields)]
 pub struct KeyRequest {
     pub recovery_key: Option<String>,
-    pub tenant: Option<String>,
     pub all_nodes: bool,
 }
 
@@ -43,10 +41,6 @@ fn with_reason(error: OpError) -> ApiError {
 fn parse(text: &str) -> Result<SecretKey, ApiError> {
     SecretKey::from_text(text.as_bytes())
         .map_err(|error| ApiError::invalid("body", &["recovery_key"], error.to_string()))
-}
-
-pub(super) async fn status(State(state): State<ApiState>, (): ()) -> Reply<EncryptionStatus> {
-    Ok(Json(state.ops.read_linearizable(crate::present::encryption::status).await?))
 }
 
 pub(super) async fn check(
@@ -70,17 +64,6 @@ pub(super) async fn enable(
     state.ops.keys().enable(&root).await.map_err(with_reason)?;
     state.backups.store_keys().await;
     Ok(Json(()))
-}
-
-pub(super) async fn rotate(
-    State(state): State<ApiState>,
-    JsonBody(request): JsonBody<KeyRequest>,
-) -> Reply<()> {
-    let tenant = match request.tenant {
-        None => None,
-        named => Some(super::people::tenant(&state, named).await?),
-    };
-    Ok(Json(state.ops.keys().rotate(Authority::Operator, tenant).await?))
 }
 
 pub(super) async fn rotate_root(

@@ -1,24 +1,27 @@
-//! Serves the `scaidrived` commands that manage users, tenants and partners.
+//! Finds tenants, partners and users by name, and manages users in ways that only the operator may.
 
 use api_http::error::ApiError;
 use api_http::extract::{JsonBody, Query};
 use api_identity::issuer::password::{PasswordError, generate};
-use api_ops::OpError;
+use api_ops::meta::command::people::CreateUser;
 use api_ops::meta::command::{self, NewUser};
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::directory;
 use api_ops::meta::query::source::running_of_source;
-use api_ops::meta::table::people::{ProvisioningSource, User};
+use api_ops::meta::table::people::{AdminRole as StoredRole, ProvisioningSource, User};
 use api_ops::meta::{Reader, Refusal};
-use api_types::v1::admin::{TenantStatus, UserStatus as StatusName};
+use api_ops::{Authority, OpError};
+use api_types::v1::accounts::Welcome;
+use api_types::v1::admin::{Tenant, UserStatus as StatusName};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::users::AdminRole;
 use axum::Json;
 use axum::extract::State;
-use node_base::{PartnerId, TenantId, UserId};
+use node_base::{TenantId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::tokens::{TokenRequest, own};
+use crate::admin::accounts;
 use crate::present;
 use crate::state::ApiState;
 
@@ -42,11 +45,6 @@ pub struct RoleChange {
     /// The kinds and names of the integrations and passwords that it has paused, in any tenant.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub paused: Vec<String>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Users {
-    pub users: Vec<UserLine>,
 }
 
 /// A new user of the built-in issuer.
@@ -94,50 +92,7 @@ pub struct NewRole {
     pub admin_role: Option<AdminRole>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TenantLine {
-    pub id: String,
-    pub partner_id: String,
-    pub name: String,
-    pub display_name: String,
-    pub status: TenantStatus,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tenants {
-    pub tenants: Vec<TenantLine>,
-}
-
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct NewTenant {
-    pub name: String,
-    pub display_name: Option<String>,
-    /// Defaults to the partner of the cluster's first tenant.
-    pub partner: Option<String>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PartnerLine {
-    pub id: String,
-    pub name: String,
-    pub display_name: String,
-    pub status: TenantStatus,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Partners {
-    pub partners: Vec<PartnerLine>,
-}
-
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub struct NewPartner {
-    pub name: String,
-    pub display_name: Option<String>,
-}
-
-/// The id of the object that a request created or changed.
+/// The id of the object that a request found or created.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObjectId {
     pub id: String,
@@ -172,17 +127,6 @@ pub(super) async fn tenant(state: &ApiState, named: Option<String>) -> Result<Te
     })
 }
 
-pub(super) async fn partner(
-    state: &ApiState,
-    named: Option<String>,
-) -> Result<PartnerId, ApiError> {
-    let found = state.ops.lookup().partner(named.as_deref()).await?;
-    found.ok_or_else(|| match named {
-        Some(name) => unknown("partner", &name),
-        None => ApiError::not_found(ResourceKind::Partner),
-    })
-}
-
 /// The error for a tenant or partner that does not exist.
 pub(super) fn unknown(kind: &str, name: &str) -> ApiError {
     let message = format!("The {kind} {name} does not exist. See `scaidrived {kind} list`.");
@@ -198,22 +142,12 @@ pub(super) fn unknown_in_tenant(kind: &str, name: &str, tenant: Option<&str>) ->
     ApiError::new(ErrorCode::NotFound, format!("The {kind} {name} does not exist in {place}."))
 }
 
-/// Names the thing that already exists; other errors stay as they are.
-fn duplicate(error: OpError, kind: &str, name: &str) -> ApiError {
-    let is_duplicate = matches!(error, OpError::Refused(Refusal::AlreadyExists));
-    let error = ApiError::from(error);
-    if !is_duplicate {
-        return error;
-    }
-    ApiError::new(error.code, format!("The {kind} {} already exists.", name.trim()))
-}
-
 async fn find(state: &ApiState, tenant: TenantId, named: &str) -> Result<Option<Found>, OpError> {
     let found = state.ops.lookup().user(tenant, named).await?;
     Ok(found.map(|(id, row)| Found { tenant, id, row }))
 }
 
-pub(super) async fn find_named(
+async fn find_named(
     state: &ApiState,
     in_tenant: Option<String>,
     named: &str,
@@ -235,8 +169,9 @@ pub(super) async fn find_or_create(
     if !request.create {
         return Err(unknown_in_tenant("user", &request.user, request.tenant.as_deref()));
     }
-    let result = create(state, tenant, &request.user, &request.user, None, None).await;
-    let created = match result {
+    let new = AddUserRequest { email: request.user.clone(), ..AddUserRequest::default() };
+    let created = match state.ops.propose_as_node(CreateUser { user: new_user(tenant, &new) }).await
+    {
         Ok(_) => true,
         // A concurrent request created it.
         Err(OpError::Refused(Refusal::AlreadyExists)) => false,
@@ -246,26 +181,25 @@ pub(super) async fn find_or_create(
     found.map(|found| (found, created)).ok_or_else(|| ApiError::not_found(ResourceKind::User))
 }
 
-async fn create(
-    state: &ApiState,
-    tenant: TenantId,
-    email: &str,
-    name: &str,
-    admin_role: Option<AdminRole>,
-    password: Option<String>,
-) -> Result<UserId, OpError> {
-    let new = NewUser {
+fn new_user(tenant: TenantId, request: &AddUserRequest) -> NewUser {
+    let email = request.email.trim();
+    let name = request.name.as_deref().unwrap_or(email);
+    NewUser {
         tenant,
-        email: email.trim().to_owned(),
+        email: email.to_owned(),
         name: name.to_owned(),
         display_name: name.to_owned(),
-        admin_role: admin_role.map(present::people::admin_role_row),
+        admin_role: request.admin_role.map(present::people::admin_role_row),
         source: ProvisioningSource::BuiltIn,
         is_service_account: false,
         subject: None,
-        password,
-    };
-    state.ops.propose_as_node(command::people::CreateUser { user: new }).await
+        password: None,
+    }
+}
+
+async fn create(state: &ApiState, user: NewUser) -> Result<UserId, ApiError> {
+    let exists = ApiError::if_exists(format!("The user {} already exists.", user.email));
+    state.ops.propose_as_node(CreateUser { user }).await.map_err(exists)
 }
 
 /// Returns the hash to store, and the password itself if it had to be generated.
@@ -289,28 +223,30 @@ pub struct InTenant {
     pub tenant: Option<String>,
 }
 
-pub(super) async fn list_users(
-    State(state): State<ApiState>,
-    Query(query): Query<InTenant>,
-) -> Result<Json<Users>, ApiError> {
-    let tenant = tenant(&state, query.tenant).await?;
-    let list = move |tables: &dyn Reader| {
-        let users = directory::users(tables, tenant)?.into_iter();
-        Ok(users.map(|(id, row)| Found { tenant, id, row }.line()).collect())
-    };
-    Ok(Json(Users { users: state.ops.read_linearizable(list).await? }))
-}
-
 pub(super) async fn add_user(
     State(state): State<ApiState>,
-    JsonBody(new): JsonBody<AddUserRequest>,
+    JsonBody(mut new): JsonBody<AddUserRequest>,
 ) -> Result<Json<CreatedUser>, ApiError> {
-    let tenant = tenant(&state, new.tenant).await?;
-    let (phc, password) = hash_or_generate(&state, new.password).await?;
-    let name = new.name.unwrap_or_else(|| new.email.clone());
-    let id = create(&state, tenant, &new.email, &name, new.admin_role, Some(phc)).await;
-    let id = id.map_err(|error| duplicate(error, "user", &new.email))?;
+    let tenant = tenant(&state, new.tenant.take()).await?;
+    let (phc, password) = hash_or_generate(&state, new.password.take()).await?;
+    let id = create(&state, NewUser { password: Some(phc), ..new_user(tenant, &new) }).await?;
     Ok(Json(CreatedUser { id: id.to_string(), tenant_id: tenant.to_string(), password }))
+}
+
+/// Creates a user without a password, and gives them a welcome link.
+pub(super) async fn invite_user(
+    State(state): State<ApiState>,
+    JsonBody(mut new): JsonBody<AddUserRequest>,
+) -> Result<Json<Welcome>, ApiError> {
+    let delivery = accounts::delivery(&state, None).await?;
+    let tenant = tenant(&state, new.tenant.take()).await?;
+    let mut user = new_user(tenant, &new);
+    // A first sign-in at a provider must not claim an account with a higher role.
+    if user.admin_role <= Some(StoredRole::TenantAdmin) {
+        user.source = ProvisioningSource::Admin;
+    }
+    let account = (tenant, create(&state, user).await?);
+    Ok(Json(accounts::welcome(&state, Authority::Operator, account, delivery).await?))
 }
 
 pub(super) async fn set_password(
@@ -332,13 +268,36 @@ pub struct NamedUser {
     pub tenant: Option<String>,
 }
 
-pub(super) async fn reset_second_factor(
+pub(super) async fn find_user(
     State(state): State<ApiState>,
-    JsonBody(named): JsonBody<NamedUser>,
+    Query(named): Query<NamedUser>,
 ) -> Result<Json<UserLine>, ApiError> {
-    let found = find_named(&state, named.tenant, &named.user).await?;
-    state.ops.propose_as_node(command::second_factor::Reset { user: found.id }).await?;
-    Ok(Json(found.line()))
+    Ok(Json(find_named(&state, named.tenant, &named.user).await?.line()))
+}
+
+pub(super) async fn find_tenant(
+    State(state): State<ApiState>,
+    Query(named): Query<InTenant>,
+) -> Result<Json<ObjectId>, ApiError> {
+    Ok(Json(ObjectId { id: tenant(&state, named.tenant).await?.to_string() }))
+}
+
+/// Selects a partner.
+#[derive(Serialize, Deserialize)]
+pub struct NamedPartner {
+    pub partner: Option<String>,
+}
+
+pub(super) async fn find_partner(
+    State(state): State<ApiState>,
+    Query(named): Query<NamedPartner>,
+) -> Result<Json<ObjectId>, ApiError> {
+    let found = state.ops.lookup().partner(named.partner.as_deref()).await?;
+    let id = found.ok_or_else(|| match named.partner {
+        Some(name) => unknown("partner", &name),
+        None => ApiError::not_found(ResourceKind::Partner),
+    })?;
+    Ok(Json(ObjectId { id: id.to_string() }))
 }
 
 pub(super) async fn set_role(
@@ -364,56 +323,11 @@ pub(super) async fn set_role(
     Ok(Json(RoleChange { user, paused: paused.into_iter().map(|(_, _, label)| label).collect() }))
 }
 
+/// Lists the tenants of all partners.
 pub(super) async fn list_tenants(
     State(state): State<ApiState>,
     (): (),
-) -> Result<Json<Tenants>, ApiError> {
-    let list = |tables: &dyn Reader| directory::tenants(tables);
-    let tenants =
-        state.ops.read_linearizable(list).await?.into_iter().map(|(id, row)| TenantLine {
-            id: id.to_string(),
-            partner_id: row.partner.to_string(),
-            name: row.name,
-            display_name: row.display_name,
-            status: present::people::standing(row.account_status),
-        });
-    Ok(Json(Tenants { tenants: tenants.collect() }))
-}
-
-pub(super) async fn add_tenant(
-    State(state): State<ApiState>,
-    JsonBody(new): JsonBody<NewTenant>,
-) -> Result<Json<ObjectId>, ApiError> {
-    let partner = partner(&state, new.partner).await?;
-    let display_name = new.display_name.unwrap_or_else(|| new.name.clone());
-    let create = command::people::CreateTenant { partner, name: new.name.clone(), display_name };
-    let id = state.ops.propose_as_node(create).await;
-    let id: TenantId = id.map_err(|error| duplicate(error, "tenant", &new.name))?;
-    Ok(Json(ObjectId { id: id.to_string() }))
-}
-
-pub(super) async fn list_partners(
-    State(state): State<ApiState>,
-    (): (),
-) -> Result<Json<Partners>, ApiError> {
-    let list = |tables: &dyn Reader| directory::partners(tables);
-    let partners =
-        state.ops.read_linearizable(list).await?.into_iter().map(|(id, row)| PartnerLine {
-            id: id.to_string(),
-            name: row.name,
-            display_name: row.display_name,
-            status: present::people::standing(row.account_status),
-        });
-    Ok(Json(Partners { partners: partners.collect() }))
-}
-
-pub(super) async fn add_partner(
-    State(state): State<ApiState>,
-    JsonBody(new): JsonBody<NewPartner>,
-) -> Result<Json<ObjectId>, ApiError> {
-    let display_name = new.display_name.unwrap_or_else(|| new.name.clone());
-    let create = command::people::CreatePartner { name: new.name.clone(), display_name };
-    let id = state.ops.propose_as_node(create).await;
-    let id: PartnerId = id.map_err(|error| duplicate(error, "partner", &new.name))?;
-    Ok(Json(ObjectId { id: id.to_string() }))
+) -> Result<Json<Vec<Tenant>>, ApiError> {
+    let rows = state.ops.read_linearizable(directory::tenants).await?;
+    Ok(Json(rows.iter().map(|(id, row)| present::people::tenant(*id, row)).collect()))
 }

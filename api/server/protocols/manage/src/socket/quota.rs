@@ -1,15 +1,11 @@
-//! The private socket's calls for `scaidrived quota`.
+//! Finds quotas by the names of their targets, and lists those of all tenants.
 
 use api_http::error::ApiError;
 use api_http::extract::JsonBody;
 use api_ops::QuotaReport;
-use api_ops::meta::command;
 use api_ops::meta::table::quota::{LimitType, Quota};
-use api_types::v1::error::ErrorCode;
-use api_types::v1::quotas::QuotaDefaults;
 use axum::Json;
 use axum::extract::State;
-use node_base::{QuotaId, feature};
 use serde::{Deserialize, Serialize};
 
 use super::people;
@@ -23,25 +19,6 @@ pub struct QuotaSelector {
     pub kind: Option<String>,
     pub name: Option<String>,
     pub tenant: Option<String>,
-}
-
-/// A new limit for one target.
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct SetQuota {
-    pub target: QuotaSelector,
-    pub limit_bytes: u64,
-    /// Absent: unchanged, or hard for a new quota.
-    pub is_soft: Option<bool>,
-}
-
-/// Reads a tenant's default quota for users, after changing it if `is_change` is set.
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct DefaultQuota {
-    pub tenant: Option<String>,
-    pub is_change: bool,
-    pub limit_bytes: Option<u64>,
 }
 
 /// A partner, tenant, group, user or share, with its usage and quota.
@@ -100,16 +77,6 @@ async fn find(state: &ApiState, selector: &QuotaSelector) -> Result<QuotaReport,
     })
 }
 
-async fn require_level(state: &ApiState) -> Result<(), ApiError> {
-    if state.ops.cluster().cluster_summary().await?.level >= feature::NODE_QUOTAS {
-        return Ok(());
-    }
-    let message = "This command needs feature level 2. Upgrade all nodes, or set the quota \
-                   through the HTTP \
-         API.";
-    Err(ApiError::new(ErrorCode::Unavailable, message))
-}
-
 pub(super) async fn show(
     State(state): State<ApiState>,
     JsonBody(selector): JsonBody<QuotaSelector>,
@@ -124,53 +91,4 @@ pub(super) async fn show(
         all.retain(|report| report.tenant.as_ref().is_some_and(|(id, _)| *id == tenant));
     }
     Ok(Json(QuotaList { quotas: all.into_iter().map(line).collect() }))
-}
-
-pub(super) async fn set(
-    State(state): State<ApiState>,
-    JsonBody(request): JsonBody<SetQuota>,
-) -> Result<Json<QuotaLine>, ApiError> {
-    let QuotaReport { target, quota, .. } = find(&state, &request.target).await?;
-    require_level(&state).await?;
-    // Only the defaults of this row are used: apply assigns the id.
-    let before = quota.unwrap_or_else(|| Quota::hard(QuotaId::from(0), request.limit_bytes));
-    let limit_type = |is_soft| if is_soft { LimitType::Soft } else { LimitType::Hard };
-    let set = command::quota::Set {
-        target,
-        limit_bytes: request.limit_bytes,
-        limit_type: request.is_soft.map_or(before.limit_type, limit_type),
-        warning_thresholds: before.warning_thresholds,
-        grace_period_days: before.grace_period_days,
-        grace_extra_percent: before.grace_extra_percent,
-    };
-    state.ops.propose_as_node(set).await?;
-    Ok(Json(line(find(&state, &request.target).await?)))
-}
-
-pub(super) async fn remove(
-    State(state): State<ApiState>,
-    JsonBody(selector): JsonBody<QuotaSelector>,
-) -> Result<Json<QuotaLine>, ApiError> {
-    let found = find(&state, &selector).await?;
-    if found.quota.as_ref().is_none_or(Quota::is_default) {
-        let message = format!("The {} {} has no quota to remove.", found.kind, found.name);
-        return Err(ApiError::new(ErrorCode::NotFound, message));
-    }
-    require_level(&state).await?;
-    state.ops.propose_as_node(command::quota::Remove { target: found.target }).await?;
-    Ok(Json(line(find(&state, &selector).await?)))
-}
-
-pub(super) async fn user_default(
-    State(state): State<ApiState>,
-    JsonBody(request): JsonBody<DefaultQuota>,
-) -> Result<Json<QuotaDefaults>, ApiError> {
-    let DefaultQuota { tenant, is_change, limit_bytes } = request;
-    let tenant = people::tenant(&state, tenant).await?;
-    if is_change {
-        state.ops.propose_as_node(command::quota::SetUserDefault { tenant, limit_bytes }).await?;
-    }
-    let mut defaults = QuotaDefaults::default();
-    defaults.user_limit_bytes = state.ops.quotas().user_default(tenant).await?;
-    Ok(Json(defaults))
 }

@@ -5,7 +5,6 @@ use api_http::extract::{JsonBody, path_id};
 use api_http::limits::Cost;
 use api_http::response::Done;
 use api_http::routing::{Routes, route, routes};
-use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_identity::linking::Linking;
 use api_ops::meta::outcome::ResourceKind;
 use api_types::v1::account_links::{
@@ -14,6 +13,7 @@ use api_types::v1::account_links::{
 use axum::Json;
 use axum::extract::{Path, State};
 
+use super::requester::{Requester, RequesterJson};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
@@ -24,14 +24,24 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(cancel_account_link))
 }
 
+async fn linking<'a>(
+    state: &'a ApiState,
+    requester: &'a Requester,
+) -> Result<Linking<'a>, ApiError> {
+    match requester {
+        Requester::User(call) => Linking::as_administrator(state, call).await,
+        Requester::Operator { .. } => Ok(Linking::as_operator(state, requester.tenant()?)),
+    }
+}
+
 /// Count linked accounts
 #[route(get, path = "/admin/account-links", tag = "people",
     responses((status = 200, description = "Providers and counts.", body = AccountLinkSummary)))]
 async fn count_account_links(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<AccountLinkSummary>, ApiError> {
-    Ok(Json(Linking::as_administrator(&state, &call).await?.summary().await?))
+    Ok(Json(linking(&state, &requester).await?.summary().await?))
 }
 
 /// Link all accounts to a provider
@@ -42,10 +52,10 @@ async fn count_account_links(
     responses((status = 200, description = "The number of accounts.", body = LinkedAccounts)))]
 async fn link_accounts(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     JsonBody(request): JsonBody<LinkAccounts>,
 ) -> Result<Json<LinkedAccounts>, ApiError> {
-    Ok(Json(Linking::as_administrator(&state, &call).await?.link_all(request).await?))
+    Ok(Json(linking(&state, &requester).await?.link_all(request).await?))
 }
 
 /// Get an account's link to a provider
@@ -54,9 +64,9 @@ async fn link_accounts(
 async fn get_account_link(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<AccountLink>, ApiError> {
-    let linking = Linking::as_administrator(&state, &call).await?;
+    let linking = linking(&state, &requester).await?;
     Ok(Json(linking.get(path_id(&id, ResourceKind::User)?).await?))
 }
 
@@ -70,9 +80,9 @@ async fn get_account_link(
 async fn link_account(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    AuthenticatedJson(call, request): AuthenticatedJson<LinkAccount>,
+    RequesterJson(requester, request): RequesterJson<LinkAccount>,
 ) -> Result<Json<AccountLink>, ApiError> {
-    let linking = Linking::as_administrator(&state, &call).await?;
+    let linking = linking(&state, &requester).await?;
     Ok(Json(linking.link(path_id(&id, ResourceKind::User)?, request).await?))
 }
 
@@ -82,9 +92,9 @@ async fn link_account(
 async fn cancel_account_link(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Done, ApiError> {
-    let linking = Linking::as_administrator(&state, &call).await?;
+    let linking = linking(&state, &requester).await?;
     linking.cancel(path_id(&id, ResourceKind::User)?).await?;
     Ok(Done)
 }

@@ -8,10 +8,10 @@ use api_http::extract::{JsonBody, Query, path_id, read_body};
 use api_http::limits::Cost;
 use api_http::routing::{Routes, route, routes};
 use api_identity::caller::Authenticated;
+use api_ops::Call;
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::account_code::{GuestAccess, guest_access};
 use api_ops::meta::query::waiting_users::{self, WelcomeState};
-use api_ops::{Authority, Call};
 use api_types::v1::accounts::{
     CreateGuestSignInLink, GuestSignInLink, GuestSignInStatus, ImportEncodingQuery, SendWelcome,
     UserImportQuery, UserImportReport, WaitingUser, WaitingUserList, Welcome, WelcomeStatus,
@@ -22,7 +22,7 @@ use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use http::{HeaderMap, header};
 
-use super::app_passwords::require_admin;
+use super::requester::Requester;
 use crate::admin::accounts;
 use crate::state::ApiState;
 
@@ -53,14 +53,14 @@ fn uncached(body: impl serde::Serialize) -> Response {
 async fn send_welcome(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     JsonBody(request): JsonBody<SendWelcome>,
 ) -> Result<Response, ApiError> {
-    let call = Call::new(call.actor);
-    require_admin(&state, &call).await?;
-    let account = (call.tenant(), path_id(&id, ResourceKind::User)?);
+    let requester = requester.plain();
+    requester.require_admin(&state).await?;
+    let account = (requester.tenant()?, path_id(&id, ResourceKind::User)?);
     let delivery = accounts::delivery(&state, request.delivery).await?;
-    Ok(uncached(accounts::welcome(&state, Authority::User(&call), account, delivery).await?))
+    Ok(uncached(accounts::welcome(&state, requester.authority(), account, delivery).await?))
 }
 
 /// List the users who cannot sign in yet
@@ -148,15 +148,15 @@ async fn create_guest_sign_in_link(
     responses((status = 200, description = "The result of each row.", body = UserImportReport)))]
 async fn import_users(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     Query(query): Query<UserImportQuery>,
     Query(file): Query<ImportEncodingQuery>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, ApiError> {
-    let call = Call::new(call.actor);
-    require_admin(&state, &call).await?;
+    let requester = requester.plain();
+    requester.require_admin(&state).await?;
     let content = read_body(&headers, body, BodyLimit::UserImport).await?;
-    let importer = (Authority::User(&call), call.tenant());
+    let importer = (requester.authority(), requester.tenant()?);
     Ok(uncached(accounts::import(&state, importer, (content, file.encoding), query).await?))
 }

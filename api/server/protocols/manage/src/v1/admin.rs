@@ -9,7 +9,7 @@ use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::{self, TenantSettingsChange};
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::{Denied, link, people};
-use api_ops::meta::table::people::{AdminRole, Partners, Tenant as TenantRow, Tenants};
+use api_ops::meta::table::people::{AdminRole, Partners, Tenants};
 use api_ops::meta::{Reader, Refusal, Scope, table};
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
@@ -22,6 +22,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use node_base::{PartnerId, TenantId, limits};
 
+use super::requester::{Requester, RequesterJson, super_admin};
 use crate::present;
 use crate::state::ApiState;
 
@@ -40,36 +41,32 @@ pub(crate) fn routes() -> Routes<ApiState> {
     responses((status = 200, description = "A page of partners.", body = PartnerList)))]
 async fn list_partners(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<PartnerList>, ApiError> {
-    let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
-    let page = state
-        .ops
-        .query(&call, move |tables, viewer| {
-            people::require_partner_admin(tables, viewer, None)??;
-            Ok(people::partners(tables, offset, limit)?)
-        })
-        .await?;
+    let (offset, limit) = bounds(query.limit, query.offset, requester.page_max())?;
+    let page = requester
+        .query(&state, super_admin, move |tables| Ok(people::partners(tables, offset, limit)?));
+    let page = page.await?;
     let partners = page.items.iter().map(|(id, row)| present::people::partner(*id, row));
     Ok(Json(PartnerList { partners: partners.collect(), total: page.total }))
 }
 
 async fn partner(
     state: &ApiState,
-    call: &Call,
+    requester: &Requester,
     id: PartnerId,
 ) -> Result<Tagged<Json<Partner>>, OpError> {
-    state
-        .ops
-        .query(call, move |tables, viewer| {
-            people::require_partner_admin(tables, viewer, Some(id))??;
+    let query = requester.query(
+        state,
+        move |tables, viewer| Ok(people::require_partner_admin(tables, viewer, Some(id))??),
+        move |tables| {
             let row =
                 people::partner(tables, id)?.ok_or(Refusal::NotFound(ResourceKind::Partner))?;
-            let partner = present::people::partner(id, &row);
-            Ok(Tagged(table::etag::<Partners>(&row)?, Json(partner)))
-        })
-        .await
+            Ok(Tagged(table::etag::<Partners>(&row)?, Json(present::people::partner(id, &row))))
+        },
+    );
+    query.await
 }
 
 /// Create a partner
@@ -77,12 +74,13 @@ async fn partner(
     responses((status = 201, description = "The new partner.", body = Partner)))]
 async fn create_partner(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, new): AuthenticatedJson<CreatePartner>,
+    RequesterJson(requester, new): RequesterJson<CreatePartner>,
 ) -> Result<CreatedAs<Tagged<Json<Partner>>>, ApiError> {
+    let exists = ApiError::if_exists(format!("The partner {} already exists.", new.name.trim()));
     let display_name = new.display_name.unwrap_or_else(|| new.name.clone());
     let command = command::people::CreatePartner { name: new.name, display_name };
-    let id = state.ops.propose(&call, command).await?;
-    Ok(CreatedAs(partner(&state, &call, id).await?))
+    let id = state.ops.propose_as(requester.authority(), command).await.map_err(exists)?;
+    Ok(CreatedAs(partner(&state, &requester, id).await?))
 }
 
 /// Get a partner
@@ -91,9 +89,9 @@ async fn create_partner(
 async fn get_partner(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Tagged<Json<Partner>>, ApiError> {
-    Ok(partner(&state, &call, path_id(&id, ResourceKind::Partner)?).await?)
+    Ok(partner(&state, &requester, path_id(&id, ResourceKind::Partner)?).await?)
 }
 
 /// Update a partner
@@ -102,15 +100,15 @@ async fn get_partner(
 async fn update_partner(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    AuthenticatedJson(call, patch): AuthenticatedJson<PatchPartner>,
+    RequesterJson(requester, patch): RequesterJson<PatchPartner>,
 ) -> Result<Tagged<Json<Partner>>, ApiError> {
     let command = command::people::UpdatePartner {
         partner: path_id(&id, ResourceKind::Partner)?,
         display_name: not_null("display_name", patch.display_name)?,
         account_status: not_null("status", patch.status)?.map(present::people::standing_row),
     };
-    let id: PartnerId = state.ops.propose(&call, command).await?;
-    Ok(partner(&state, &call, id).await?)
+    let id: PartnerId = state.ops.propose_as(requester.authority(), command).await?;
+    Ok(partner(&state, &requester, id).await?)
 }
 
 /// List a partner's tenants
@@ -143,31 +141,25 @@ async fn list_partner_tenants(
 async fn create_partner_tenant(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    AuthenticatedJson(call, new): AuthenticatedJson<CreateTenant>,
+    RequesterJson(requester, new): RequesterJson<CreateTenant>,
 ) -> Result<CreatedAs<Tagged<Json<Tenant>>>, ApiError> {
     let partner = path_id(&id, ResourceKind::Partner)?;
+    let exists = ApiError::if_exists(format!("The tenant {} already exists.", new.name.trim()));
     let display_name = new.display_name.unwrap_or_else(|| new.name.clone());
     let command = command::people::CreateTenant { partner, name: new.name, display_name };
-    let id: TenantId = state.ops.propose(&call, command).await?;
-    Ok(CreatedAs(tagged(id, row(&state, &call, id).await?)))
+    let id: TenantId =
+        state.ops.propose_as(requester.authority(), command).await.map_err(exists)?;
+    // The command has checked the requester's role.
+    let tenant = requester.query(&state, |_, _| Ok(()), move |tables| tagged_tenant(tables, id));
+    Ok(CreatedAs(tenant.await?))
 }
 
-/// A tenant's row, and the revision for its ETag.
-type TaggedRow = (TenantRow, u64);
-
-fn marked(tables: &dyn Reader, id: TenantId) -> Result<TaggedRow, Denied> {
+pub(super) fn tagged_tenant(
+    tables: &dyn Reader,
+    id: TenantId,
+) -> Result<Tagged<Json<Tenant>>, Denied> {
     let row = people::tenant(tables, id)?.ok_or(Refusal::NotFound(ResourceKind::Tenant))?;
-    let mark = table::etag::<Tenants>(&row)?;
-    Ok((row, mark))
-}
-
-fn tagged(id: TenantId, (row, mark): TaggedRow) -> Tagged<Json<Tenant>> {
-    Tagged(mark, Json(present::people::tenant(id, &row)))
-}
-
-async fn row(state: &ApiState, call: &Call, id: TenantId) -> Result<TaggedRow, OpError> {
-    let question = move |tables: &dyn Reader, _: &_| marked(tables, id);
-    state.ops.query(call, question).await
+    Ok(Tagged(table::etag::<Tenants>(&row)?, Json(present::people::tenant(id, &row))))
 }
 
 /// Get the caller's tenant
@@ -189,7 +181,7 @@ async fn administered(
         .ops
         .query(call, move |tables, viewer| {
             viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
-            let Tagged(mark, Json(tenant)) = tagged(id, marked(tables, id)?);
+            let Tagged(mark, Json(tenant)) = tagged_tenant(tables, id)?;
             let links = link::policy(tables, id)?;
             let tenant =
                 TenantDetails::new(tenant, links.password_required, links.max_lifetime_days);

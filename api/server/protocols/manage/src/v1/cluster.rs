@@ -1,24 +1,24 @@
 //! Cluster administration, for super administrators.
 //!
-//! These routes use the same operations as the private socket. A node is not created here: it joins
-//! by itself, with a token from here.
+//! A node is not created here: it joins by itself, with a token from here.
 
 use api_http::error::ApiError;
 use api_http::extract::{Query, bounds, part};
 use api_http::limits::Cost;
 use api_http::response::{CreatedAs, Done};
 use api_http::routing::{Routes, route, routes};
-use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_identity::caller::Authenticated;
 use api_ops::meta::outcome::ResourceKind;
-use api_ops::meta::query::{directory, people, restore};
+use api_ops::meta::query::{belonging, directory, people, restore};
 use api_ops::meta::table::cluster::DesiredRole;
+use api_ops::meta::table::restore::Integration;
 use api_ops::meta::{Reader, Refusal, command};
-use api_ops::{Authority, Call, ClusterStatus as ClusterView, OpError};
+use api_ops::{ClusterStatus as ClusterView, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::cluster::{
     AdmitNodes, ClusterHealth, ClusterLayout, ClusterStatus, GarbageStatus, JoinTicket, Node,
-    NodeList, NodeState, OpenJoinTokenList, PatchRepair, RemoveNodeQuery, RepairStatus,
-    ScrubStatus,
+    NodeList, NodeState, OpenJoinToken, OpenJoinTokenList, PatchRepair, RemoveNodeQuery,
+    RepairStatus, ScrubStatus,
 };
 use api_types::v1::console::DetailedHealthReport;
 use api_types::v1::lost_files::{LostFileList, LostFilesQuery};
@@ -27,12 +27,19 @@ use axum::Json;
 use axum::extract::{Path, State};
 use node_base::{NodeId, limits};
 
-use crate::admin::cluster::{SECONDS, USES, explain_role_error, open_join_tokens};
+use super::requester::{Requester, RequesterJson};
+use crate::admin::cluster::explain_role_error;
 use crate::admin::cluster_layout::require_space_for_drain;
 use crate::admin::health::{assess_in_detail, blocks_restart};
-use crate::admin::{lost_files, resume};
+use crate::admin::lost_files;
 use crate::present::cluster as present;
 use crate::state::ApiState;
+
+/// The default lifetime and number of uses of a join token.
+const SECONDS: u32 = 3_600;
+const USES: u32 = 1;
+/// The most integrations that one request may name.
+const NAMES_MAX: usize = 16;
 
 pub(crate) fn routes() -> Routes<ApiState> {
     Routes::default()
@@ -54,16 +61,11 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(resume_integrations))
 }
 
-pub(super) async fn require_super_admin(state: &ApiState, call: &Call) -> Result<(), OpError> {
-    let check = state.ops.query(call, |tables, viewer| {
-        people::require_partner_admin(tables, viewer, None)??;
-        Ok(())
-    });
-    check.await
-}
-
-async fn authorized_status(state: &ApiState, call: &Call) -> Result<ClusterView, OpError> {
-    require_super_admin(state, call).await?;
+async fn authorized_status(
+    state: &ApiState,
+    requester: &Requester,
+) -> Result<ClusterView, OpError> {
+    requester.require_super_admin(state).await?;
     state.ops.cluster().cluster_status().await
 }
 
@@ -105,9 +107,9 @@ async fn check_role_change(
     responses((status = 200, description = "The cluster's status.", body = ClusterStatus)))]
 async fn get_status(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<ClusterStatus>, ApiError> {
-    let cluster = authorized_status(&state, &call).await?;
+    let cluster = authorized_status(&state, &requester).await?;
     let committed = state.ops.committed_entry().await;
     let raft = state.ops.raft_status();
     let nodes = nodes(&state, &cluster);
@@ -157,11 +159,11 @@ async fn get_status(
     responses((status = 200, description = "A page of nodes.", body = NodeList)))]
 async fn list_nodes(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<NodeList>, ApiError> {
     let bounds = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
-    let cluster = authorized_status(&state, &call).await?;
+    let cluster = authorized_status(&state, &requester).await?;
     let (nodes, total) = part(nodes(&state, &cluster), bounds);
     Ok(Json(NodeList { nodes, total }))
 }
@@ -175,11 +177,11 @@ async fn list_nodes(
     responses((status = 201, description = "The join token and addresses.", body = JoinTicket)))]
 async fn admit_nodes(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, request): AuthenticatedJson<AdmitNodes>,
+    RequesterJson(requester, request): RequesterJson<AdmitNodes>,
 ) -> Result<CreatedAs<Json<JoinTicket>>, ApiError> {
     let (seconds, uses) =
         (request.expires_in_seconds.unwrap_or(SECONDS), request.uses.unwrap_or(USES));
-    let token = state.ops.cluster().create_join_token(Authority::User(&call), seconds, uses).await;
+    let token = state.ops.cluster().create_join_token(requester.authority(), seconds, uses).await;
     let token = token.map_err(|error| rename_field(error, ["seconds", "expires_in_seconds"]))?;
     let via = state.ops.cluster().addresses().await?;
     Ok(CreatedAs(Json(JoinTicket { token, expires_in_seconds: seconds, uses, via })))
@@ -190,10 +192,18 @@ async fn admit_nodes(
     responses((status = 200, description = "The join tokens.", body = OpenJoinTokenList)))]
 async fn list_join_tokens(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<OpenJoinTokenList>, ApiError> {
-    require_super_admin(&state, &call).await?;
-    Ok(Json(open_join_tokens(&state).await?))
+    requester.require_super_admin(&state).await?;
+    let now = state.ops.world.wall();
+    let tokens = state.ops.read_linearizable(move |t| belonging::join_tokens(t, now)).await?;
+    let join_tokens = tokens.into_iter().map(|token| OpenJoinToken {
+        id: token.id,
+        expires_at: token.row.expires_at.into(),
+        uses_left: token.row.uses_left,
+        created_by: token.created_by,
+    });
+    Ok(Json(OpenJoinTokenList { join_tokens: join_tokens.collect() }))
 }
 
 /// Revoke a join token
@@ -205,9 +215,9 @@ async fn list_join_tokens(
 async fn revoke_join_token(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Done, ApiError> {
-    state.ops.propose(&call, command::cluster::RevokeJoinToken { id }).await?;
+    state.ops.propose_as(requester.authority(), command::cluster::RevokeJoinToken { id }).await?;
     Ok(Done)
 }
 
@@ -221,12 +231,12 @@ async fn revoke_join_token(
 async fn drain_node(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<Node>, ApiError> {
     let node = node_id(&id)?;
-    require_super_admin(&state, &call).await?;
+    requester.require_super_admin(&state).await?;
     require_space_for_drain(&state, node).await?;
-    set_desired_role(&state, &call, node, DesiredRole::Drains).await
+    set_desired_role(&state, &requester, node, DesiredRole::Drains).await
 }
 
 /// Promote a node
@@ -238,9 +248,9 @@ async fn drain_node(
 async fn promote_node(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<Node>, ApiError> {
-    set_desired_role(&state, &call, node_id(&id)?, DesiredRole::MayVote).await
+    set_desired_role(&state, &requester, node_id(&id)?, DesiredRole::MayVote).await
 }
 
 /// Get the cluster's health
@@ -251,9 +261,9 @@ async fn promote_node(
     responses((status = 200, description = "The cluster's health.", body = DetailedHealthReport)))]
 async fn get_health(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<DetailedHealthReport>, ApiError> {
-    require_super_admin(&state, &call).await?;
+    requester.require_super_admin(&state).await?;
     health(&state).await.map(Json)
 }
 
@@ -264,16 +274,18 @@ async fn health(state: &ApiState) -> Result<DetailedHealthReport, ApiError> {
 
 async fn set_desired_role(
     state: &ApiState,
-    call: &Call,
+    requester: &Requester,
     node: NodeId,
     desired_role: DesiredRole,
 ) -> Result<Json<Node>, ApiError> {
-    let commit = state.ops.cluster().commit_role(Authority::User(call), node, desired_role);
+    let commit = state.ops.cluster().commit_role(requester.authority(), node, desired_role);
     check_role_change(state, node, Box::pin(commit).await).await?;
     if desired_role == DesiredRole::Drains {
         state.ops.layout().mark_out_if_down(node).await?;
+        // The caller follows the drain in this node's replica.
+        state.ops.read_linearizable(|_| Ok(())).await?;
     }
-    let cluster = authorized_status(state, call).await?;
+    let cluster = authorized_status(state, requester).await?;
     let mut nodes = nodes(state, &cluster).into_iter();
     let node = nodes.find(|shown| shown.id == node.0);
     Ok(Json(node.ok_or_else(|| ApiError::not_found(ResourceKind::Node))?))
@@ -289,16 +301,16 @@ async fn set_desired_role(
 async fn remove_node(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     Query(query): Query<RemoveNodeQuery>,
 ) -> Result<Done, ApiError> {
     let node = node_id(&id)?;
     let removed = if query.force {
-        require_super_admin(&state, &call).await?;
+        requester.require_super_admin(&state).await?;
         let cluster = state.ops.cluster();
-        Box::pin(cluster.commit_role(Authority::User(&call), node, DesiredRole::Removed)).await
+        Box::pin(cluster.commit_role(requester.authority(), node, DesiredRole::Removed)).await
     } else {
-        state.ops.propose(&call, command::cluster::RemoveDrained { node }).await
+        state.ops.propose_as(requester.authority(), command::cluster::RemoveDrained { node }).await
     };
     check_role_change(&state, node, removed).await?;
     state.ops.cluster().wait_until_not_voter(node).await?;
@@ -329,9 +341,9 @@ async fn get_layout(
     responses((status = 200, description = "The repair status.", body = RepairStatus)))]
 async fn get_repair(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<RepairStatus>, ApiError> {
-    Ok(Json(present::repair(&authorized_status(&state, &call).await?)))
+    Ok(Json(present::repair(&authorized_status(&state, &requester).await?)))
 }
 
 /// Set the repair rate limit
@@ -343,15 +355,15 @@ async fn get_repair(
     responses((status = 200, description = "The repair status.", body = RepairStatus)))]
 async fn patch_repair(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, request): AuthenticatedJson<PatchRepair>,
+    RequesterJson(requester, request): RequesterJson<PatchRepair>,
 ) -> Result<Json<RepairStatus>, ApiError> {
     if let Some(bytes_per_second) = request.bytes_per_second_max.into_option() {
         let set = command::cluster::SetRepairRate { bytes_per_second };
-        let result = state.ops.propose(&call, set).await;
+        let result = state.ops.propose_as(requester.authority(), set).await;
         result
             .map_err(|error| rename_field(error, ["bytes_per_second", "bytes_per_second_max"]))?;
     }
-    Ok(Json(present::repair(&authorized_status(&state, &call).await?)))
+    Ok(Json(present::repair(&authorized_status(&state, &requester).await?)))
 }
 
 /// Get the scrub status
@@ -359,9 +371,9 @@ async fn patch_repair(
     responses((status = 200, description = "The scrub status.", body = ScrubStatus)))]
 async fn get_scrub(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<ScrubStatus>, ApiError> {
-    Ok(Json(present::scrub(&authorized_status(&state, &call).await?)))
+    Ok(Json(present::scrub(&authorized_status(&state, &requester).await?)))
 }
 
 /// Get the garbage collection status
@@ -369,9 +381,25 @@ async fn get_scrub(
     responses((status = 200, description = "The garbage figures.", body = GarbageStatus)))]
 async fn get_garbage(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<GarbageStatus>, ApiError> {
-    Ok(Json(present::garbage(&authorized_status(&state, &call).await?)))
+    Ok(Json(present::garbage(&authorized_status(&state, &requester).await?)))
+}
+
+fn names(integrations: &[Integration]) -> Vec<String> {
+    integrations.iter().map(|kind| kind.name().to_owned()).collect()
+}
+
+fn parse_integrations(wanted: &[String]) -> Result<Vec<Integration>, ApiError> {
+    let selects = |name: &String, kind: &Integration| name == "all" || name == kind.name();
+    let is_known = |name: &String| Integration::ALL.iter().any(|kind| selects(name, kind));
+    if !(1..=NAMES_MAX).contains(&wanted.len()) || !wanted.iter().all(is_known) {
+        let known = names(&Integration::ALL).join(", ");
+        let message = format!("must list 1 to {NAMES_MAX} of these names: all, {known}");
+        return Err(ApiError::invalid("body", &["integrations"], message));
+    }
+    let is_wanted = |kind: &Integration| wanted.iter().any(|name| selects(name, kind));
+    Ok(Integration::ALL.into_iter().filter(is_wanted).collect())
 }
 
 /// List paused integrations
@@ -386,7 +414,7 @@ async fn get_paused(
     Authenticated(call): Authenticated,
 ) -> Result<Json<PausedIntegrations>, ApiError> {
     let paused = state.ops.query(&call, restore::paused_for).await?;
-    Ok(Json(PausedIntegrations { paused: resume::names(&paused), backup_warning: None }))
+    Ok(Json(PausedIntegrations { paused: names(&paused), backup_warning: None }))
 }
 
 /// Resume integrations after a restore
@@ -397,10 +425,14 @@ async fn get_paused(
     responses((status = 200, description = "What is still paused.", body = PausedIntegrations)))]
 async fn resume_integrations(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, request): AuthenticatedJson<ResumeIntegrations>,
+    RequesterJson(requester, request): RequesterJson<ResumeIntegrations>,
 ) -> Result<Json<PausedIntegrations>, ApiError> {
-    require_super_admin(&state, &call).await?;
-    resume::resume_as(&state, Authority::User(&call), &request).await
+    requester.require_super_admin(&state).await?;
+    let wanted = parse_integrations(&request.integrations)?;
+    let has_backups = wanted.contains(&Integration::Backups);
+    let left = state.ops.backup().resume(requester.authority(), wanted).await?;
+    let backup_warning = if has_backups { state.backups.check_schedule().await? } else { None };
+    Ok(Json(PausedIntegrations { paused: names(&left), backup_warning }))
 }
 
 /// List lost files
@@ -412,9 +444,9 @@ async fn resume_integrations(
     responses((status = 200, description = "A page of lost files.", body = LostFileList)))]
 async fn list_lost_files(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     Query(query): Query<LostFilesQuery>,
 ) -> Result<Json<LostFileList>, ApiError> {
-    require_super_admin(&state, &call).await?;
+    requester.require_super_admin(&state).await?;
     lost_files::list(&state, query).await
 }

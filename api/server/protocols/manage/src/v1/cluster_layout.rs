@@ -4,14 +4,13 @@ use api_http::error::ApiError;
 use api_http::limits::Cost;
 use api_http::response::Done;
 use api_http::routing::{Routes, route, routes};
-use api_identity::caller::{Authenticated, AuthenticatedJson};
-use api_ops::Authority;
+use api_ops::meta::command::cluster::{EditLayout, StageLayout};
 use api_types::v1::cluster_layout::{ClusterDriveList, LayoutChange, LayoutPreview};
 use axum::Json;
 use axum::extract::State;
 
-use super::cluster::require_super_admin;
-use crate::admin::cluster_layout as layout;
+use super::requester::{Requester, RequesterJson};
+use crate::admin::cluster_layout::{drive_list, estimate, parse, require_fit};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
@@ -29,10 +28,11 @@ pub(crate) fn routes() -> Routes<ApiState> {
     responses((status = 200, description = "The drives.", body = ClusterDriveList)))]
 async fn list_cluster_drives(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<ClusterDriveList>, ApiError> {
-    require_super_admin(&state, &call).await?;
-    layout::list_drives(&state).await
+    requester.require_super_admin(&state).await?;
+    let status = Box::pin(state.ops.cluster().cluster_status()).await?;
+    Ok(Json(drive_list(&status, &Box::pin(state.ops.layout().report(&status)).await?)))
 }
 
 /// Stage layout changes
@@ -42,9 +42,10 @@ async fn list_cluster_drives(
     responses((status = 204, description = "Changes are staged from now on.")))]
 async fn stage_layout(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Done, ApiError> {
-    layout::stage(&state, Authority::User(&call)).await?;
+    state.ops.propose_as(requester.authority(), StageLayout {}).await?;
+    state.ops.read_linearizable(|_| Ok(())).await?;
     Ok(Done)
 }
 
@@ -55,10 +56,10 @@ async fn stage_layout(
     responses((status = 200, description = "The estimated effect.", body = LayoutPreview)))]
 async fn preview_layout(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, change): AuthenticatedJson<LayoutChange>,
+    RequesterJson(requester, change): RequesterJson<LayoutChange>,
 ) -> Result<Json<LayoutPreview>, ApiError> {
-    require_super_admin(&state, &call).await?;
-    layout::preview(&state, &change).await
+    requester.require_super_admin(&state).await?;
+    Ok(Json(estimate(&state, &parse(&change)?).await?))
 }
 
 /// Apply a layout change
@@ -68,8 +69,20 @@ async fn preview_layout(
     responses((status = 200, description = "The estimated effect.", body = LayoutPreview)))]
 async fn apply_layout(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, change): AuthenticatedJson<LayoutChange>,
+    RequesterJson(requester, change): RequesterJson<LayoutChange>,
 ) -> Result<Json<LayoutPreview>, ApiError> {
-    require_super_admin(&state, &call).await?;
-    layout::apply(&state, Authority::User(&call), &change).await
+    requester.require_super_admin(&state).await?;
+    let edit = parse(&change)?;
+    let preview = estimate(&state, &edit).await?;
+    if !change.force {
+        require_fit(&preview)?;
+    }
+    if preview.lowers_tolerance && !change.accept_lower_tolerance {
+        let message = "The cluster would tolerate fewer failures. Confirm that to go on.";
+        return Err(ApiError::invalid("body", &["accept_lower_tolerance"], message));
+    }
+    state.ops.propose_as(requester.authority(), EditLayout { edit }).await?;
+    // The caller follows the change in this node's replica.
+    state.ops.read_linearizable(|_| Ok(())).await?;
+    Ok(Json(preview))
 }

@@ -5,10 +5,8 @@ use api_http::error::ApiError;
 use api_http::extract::{Query, bounds, id, part};
 use api_http::limits::Cost;
 use api_http::routing::{Routes, route, routes};
-use api_identity::caller::{Authenticated, AuthenticatedJson};
-use api_ops::meta::command::keys::RotateTenantKeys;
-use api_ops::meta::query::{conversion, people};
-use api_ops::{Call, Consistency};
+use api_identity::caller::Authenticated;
+use api_ops::meta::query::conversion;
 use api_types::Time;
 use api_types::v1::PageQuery;
 use api_types::v1::encryption::{EncryptionStatus, RotateKeys, TenantKeyInfo, TenantKeyList};
@@ -16,6 +14,7 @@ use axum::Json;
 use axum::extract::State;
 use node_base::limits;
 
+use super::requester::{Requester, RequesterJson, super_admin};
 use crate::present;
 use crate::state::ApiState;
 
@@ -26,11 +25,12 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(rotate))
 }
 
-async fn status(state: &ApiState, call: &Call) -> Result<Json<EncryptionStatus>, ApiError> {
-    let status = state.ops.query(call, |tables, viewer| {
-        people::require_partner_admin(tables, viewer, None)??;
-        Ok(present::encryption::status(tables)?)
-    });
+async fn status(
+    state: &ApiState,
+    requester: &Requester,
+) -> Result<Json<EncryptionStatus>, ApiError> {
+    let status =
+        requester.query(state, super_admin, |tables| Ok(present::encryption::status(tables)?));
     Ok(Json(status.await?))
 }
 
@@ -39,9 +39,9 @@ async fn status(state: &ApiState, call: &Call) -> Result<Json<EncryptionStatus>,
     responses((status = 200, description = "The state and progress.", body = EncryptionStatus)))]
 async fn get_status(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<EncryptionStatus>, ApiError> {
-    status(&state, &call).await
+    status(&state, &requester).await
 }
 
 /// List the key versions of tenants
@@ -73,9 +73,9 @@ async fn list_tenant_keys(
     responses((status = 200, description = "The rotation has started.", body = EncryptionStatus)))]
 async fn rotate(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, request): AuthenticatedJson<RotateKeys>,
+    RequesterJson(requester, request): RequesterJson<RotateKeys>,
 ) -> Result<Json<EncryptionStatus>, ApiError> {
     let tenant = request.tenant_id.map(|text| id("body", "tenant_id", &text)).transpose()?;
-    state.ops.propose(&call, RotateTenantKeys { tenant }).await?;
-    status(&state, &Call { consistency: Consistency::Linearizable, ..call }).await
+    state.ops.keys().rotate(requester.authority(), tenant).await?;
+    status(&state, &requester).await
 }

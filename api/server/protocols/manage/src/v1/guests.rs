@@ -11,14 +11,15 @@ use api_ops::meta::command::people::DeleteUser;
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::credential::require_admin;
 use api_ops::meta::query::guest::{self, GuestFilter, GuestView};
+use api_ops::meta::query::log_time;
 use api_ops::meta::table::guest::GuestPolicy as PolicyRow;
-use api_ops::{Call, OpError};
 use api_types::v1::admin::User;
 use api_types::v1::guests::{Guest, GuestList, GuestPolicy, GuestsQuery, PatchGuest};
 use axum::Json;
 use axum::extract::{Path, State};
-use node_base::{UserId, limits};
+use node_base::UserId;
 
+use super::requester::{Requester, RequesterJson, tenant_admin};
 use crate::present;
 use crate::state::ApiState;
 
@@ -34,12 +35,16 @@ fn sponsor_id(place: &str, text: &str) -> Result<UserId, ApiError> {
     text.parse().map_err(|_| ApiError::invalid(place, &["sponsor_id"], "must be the id of a user"))
 }
 
-async fn find(state: &ApiState, call: &Call, id: UserId) -> Result<Box<GuestView>, OpError> {
-    let found = state.ops.query(call, move |tables, viewer| {
-        require_admin(viewer)?;
-        Ok(Box::new(guest::get(tables, viewer.now(), (viewer.tenant(), id))?))
+async fn find(
+    state: &ApiState,
+    requester: &Requester,
+    id: UserId,
+) -> Result<Box<GuestView>, ApiError> {
+    let (tenant, wall) = (requester.tenant()?, state.world.wall());
+    let found = requester.query(state, tenant_admin, move |tables| {
+        Ok(Box::new(guest::get(tables, log_time(tables)?.max(wall), (tenant, id))?))
     });
-    found.await
+    Ok(found.await?)
 }
 
 /// List guests
@@ -47,18 +52,18 @@ async fn find(state: &ApiState, call: &Call, id: UserId) -> Result<Box<GuestView
     responses((status = 200, description = "A page of guests.", body = GuestList)))]
 async fn list_guests(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     Query(query): Query<GuestsQuery>,
 ) -> Result<Json<GuestList>, ApiError> {
-    let bounds = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
+    let bounds = bounds(query.limit, query.offset, requester.page_max())?;
     let filter = GuestFilter {
         search: query.search,
         sponsor: query.sponsor_id.map(|id| sponsor_id("query", &id)).transpose()?,
         status: query.status.map(present::guest::status_row),
     };
-    let page = state.ops.query(&call, move |tables, viewer| {
-        require_admin(viewer)?;
-        guest::list(tables, viewer.now(), viewer.tenant(), &filter, bounds)
+    let (tenant, wall) = (requester.tenant()?, state.world.wall());
+    let page = requester.query(&state, tenant_admin, move |tables| {
+        guest::list(tables, log_time(tables)?.max(wall), tenant, &filter, bounds)
     });
     let page = page.await?;
     let guests = page.items.into_iter().map(present::guest::guest).collect();
@@ -71,9 +76,11 @@ async fn list_guests(
 async fn get_guest(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<Guest>, ApiError> {
-    Ok(Json(present::guest::guest(*find(&state, &call, path_id(&id, ResourceKind::Guest)?).await?)))
+    Ok(Json(present::guest::guest(
+        *find(&state, &requester, path_id(&id, ResourceKind::Guest)?).await?,
+    )))
 }
 
 /// Change a guest's sponsor
@@ -84,12 +91,12 @@ async fn get_guest(
 async fn update_guest(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    AuthenticatedJson(call, patch): AuthenticatedJson<PatchGuest>,
+    RequesterJson(requester, patch): RequesterJson<PatchGuest>,
 ) -> Result<Json<Guest>, ApiError> {
     let (guest, sponsor) =
         (path_id(&id, ResourceKind::Guest)?, sponsor_id("body", &patch.sponsor_id)?);
-    state.ops.propose(&call, SetSponsor { guest, sponsor }).await?;
-    Ok(Json(present::guest::guest(*find(&state, &call, guest).await?)))
+    state.ops.propose_as(requester.authority(), SetSponsor { guest, sponsor }).await?;
+    Ok(Json(present::guest::guest(*find(&state, &requester, guest).await?)))
 }
 
 /// Remove a guest
@@ -101,16 +108,23 @@ async fn update_guest(
 async fn delete_guest(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(mut call): Authenticated,
+    mut requester: Requester,
 ) -> Result<Done, ApiError> {
     let user = path_id(&id, ResourceKind::Guest)?;
-    match find(&state, &Call::new(call.actor.clone()), user).await {
-        Ok(view) => {
+    let found = find(&state, &requester.plain(), user).await;
+    match (found, &mut requester) {
+        (Ok(view), Requester::User(call)) => {
             // A guest that is converted meanwhile must not be deleted.
             call.if_revision.get_or_insert_with(|| vec![view.user.revision]);
-            state.ops.propose(&call, DeleteUser { user }).await?;
+            state.ops.propose(call, DeleteUser { user }).await?;
         }
-        Err(error) => state.ops.stored_output_or::<(), _>(&call, error).await?,
+        (Err(error), Requester::User(call)) => {
+            state.ops.stored_output_or::<(), _>(call, error).await?
+        }
+        (Ok(_), Requester::Operator { .. }) => {
+            state.ops.propose_as_node(DeleteUser { user }).await?
+        }
+        (Err(error), Requester::Operator { .. }) => return Err(error),
     }
     Ok(Done)
 }
@@ -124,11 +138,16 @@ async fn delete_guest(
 async fn convert_guest(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Tagged<Json<User>>, ApiError> {
     let guest = path_id(&id, ResourceKind::Guest)?;
-    state.ops.propose(&call, ConvertGuest { guest }).await?;
-    Ok(super::users::shown(&state, &call, guest).await?)
+    state.ops.propose_as(requester.authority(), ConvertGuest { guest }).await?;
+    match &requester {
+        Requester::User(call) => Ok(super::users::shown(&state, call, guest).await?),
+        Requester::Operator { .. } => {
+            super::users::changed(&state, requester.tenant()?, guest).await
+        }
+    }
 }
 
 /// Get the tenant's limits for guests

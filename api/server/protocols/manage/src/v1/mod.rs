@@ -51,6 +51,7 @@ mod predecessors;
 mod providers;
 mod quotas;
 mod renditions;
+pub(crate) mod requester;
 mod restores;
 mod retention;
 mod scaikey;
@@ -81,37 +82,25 @@ use crate::state::ApiState;
 pub fn routes() -> Routes<ApiState> {
     Routes::default()
         .merge(service::routes())
-        .merge(cluster::routes())
-        .merge(cluster_layout::routes())
         .merge(backup_restores::routes())
         .merge(backups::routes())
         .merge(mail_server::routes())
-        .merge(encryption::routes())
         .merge(auth::routes())
         .merge(api_identity::session::routes())
         .merge(passwords::routes())
-        .merge(second_factor::routes())
         .merge(language::routes())
         .merge(app_passwords::routes())
         .merge(service_accounts::routes())
         .merge(names::routes())
         .merge(me::routes())
         .merge(notices::routes())
-        .merge(admin::routes())
-        .merge(tenants::routes())
-        .merge(tenant_deletions::routes())
         .merge(scaikey::routes())
-        .merge(users::routes())
-        .merge(account_links::routes())
-        .merge(accounts::routes())
         .merge(groups::routes())
-        .merge(guests::routes())
         .merge(shares::routes())
         .merge(invitations::routes())
         .merge(sharing::routes())
         .merge(permissions::routes())
         .merge(access::routes())
-        .merge(quotas::routes())
         .merge(budgets::routes())
         .merge(providers::routes())
         .merge(vector_policies::routes())
@@ -122,7 +111,6 @@ pub fn routes() -> Routes<ApiState> {
         .merge(unchecked_files::routes())
         .merge(antivirus::routes())
         .merge(tenant_sign_in::routes())
-        .merge(brand::routes())
         .merge(cors::routes())
         .merge(offline_policy::routes())
         .merge(installers::routes())
@@ -131,10 +119,30 @@ pub fn routes() -> Routes<ApiState> {
         .merge(offboarding::routes())
         .merge(belongings::routes())
         .merge(signed_in_devices::routes())
-        .merge(tenant_transfers::routes())
         .merge(import::routes())
         .merge(restores::routes())
+        .merge(operator_routes())
         .merge(file_routes())
+}
+
+/// The topics that the admin socket serves too. A handler admits the operator only if it takes a
+/// `Requester`.
+pub(crate) fn operator_routes() -> Routes<ApiState> {
+    Routes::default()
+        .merge(cluster::routes())
+        .merge(cluster_layout::routes())
+        .merge(encryption::routes())
+        .merge(second_factor::routes())
+        .merge(admin::routes())
+        .merge(tenants::routes())
+        .merge(tenant_deletions::routes())
+        .merge(users::routes())
+        .merge(account_links::routes())
+        .merge(accounts::routes())
+        .merge(guests::routes())
+        .merge(quotas::routes())
+        .merge(brand::routes())
+        .merge(tenant_transfers::routes())
 }
 
 /// The routes that work on files and folders.

@@ -5,7 +5,7 @@ use api_http::extract::{Query, bounds, path_id};
 use api_http::limits::Cost;
 use api_http::response::{Done, Tagged};
 use api_http::routing::{Routes, route, routes};
-use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_identity::caller::Authenticated;
 use api_ops::meta::access::Viewer;
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::fsck::{self, Counter, Subject};
@@ -25,6 +25,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use node_base::{Permission, TenantId, limits};
 
+use super::requester::{Requester, RequesterJson, tenant_admin};
 use crate::present;
 use crate::state::ApiState;
 
@@ -100,37 +101,38 @@ type TaggedRow = (Row, u64);
 
 async fn row(
     state: &ApiState,
-    call: &Call,
+    requester: &Requester,
     target: QuotaTarget,
 ) -> Result<Option<TaggedRow>, OpError> {
-    state
-        .ops
-        .query(call, move |tables, viewer| {
-            require_usage_access(tables, viewer, target)?;
+    let query = requester.query(
+        state,
+        move |tables, viewer| require_usage_access(tables, viewer, target),
+        move |tables| {
             let Some(row) = quota::quota(tables, target)? else { return Ok(None) };
             let mark = table::etag::<Quotas>(&row)?;
             Ok(Some((row, mark)))
-        })
-        .await
+        },
+    );
+    query.await
 }
 
 async fn shown(
     state: &ApiState,
-    call: &Call,
+    requester: &Requester,
     target: QuotaTarget,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    let row = row(state, call, target).await?;
+    let row = row(state, requester, target).await?;
     let (row, mark) = row.ok_or_else(|| ApiError::not_found(ResourceKind::Quota))?;
-    Ok(Tagged(mark, Json(present::quota::quota(call.tenant(), target, &row))))
+    Ok(Tagged(mark, Json(present::quota::quota(requester.tenant()?, target, &row))))
 }
 
 async fn put(
     state: &ApiState,
-    call: &Call,
+    requester: &Requester,
     target: QuotaTarget,
     put: PutQuota,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    let before = row(state, call, target).await?.map(|(row, _)| row);
+    let before = row(state, requester, target).await?.map(|(row, _)| row);
     let limit = put.limit_bytes.into_option().unwrap_or(before.as_ref().map(|b| b.limit_bytes));
     let Some(limit_bytes) = limit else {
         let message = "is required; to remove the quota, use DELETE";
@@ -156,8 +158,8 @@ async fn put(
         grace_period_days: put.grace_period_days.unwrap_or(days),
         grace_extra_percent: put.grace_extra_percent.unwrap_or(percent),
     };
-    state.ops.propose(call, command).await?;
-    shown(state, call, target).await
+    state.ops.propose_as(requester.authority(), command).await?;
+    shown(state, requester, target).await
 }
 
 /// List quotas
@@ -189,12 +191,11 @@ async fn list_quotas(
     responses((status = 200, description = "The defaults.", body = QuotaDefaults)))]
 async fn get_quota_defaults(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<QuotaDefaults>, ApiError> {
-    let limit = state.ops.query(&call, |tables, viewer| {
-        viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
-        Ok(quota::user_default(tables, viewer.tenant())?)
-    });
+    let tenant = requester.tenant()?;
+    let limit = requester
+        .query(&state, tenant_admin, move |tables| Ok(quota::user_default(tables, tenant)?));
     let mut defaults = QuotaDefaults::default();
     defaults.user_limit_bytes = limit.await?;
     Ok(Json(defaults))
@@ -208,10 +209,13 @@ async fn get_quota_defaults(
     responses((status = 200, description = "The updated defaults.", body = QuotaDefaults)))]
 async fn put_quota_defaults(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, defaults): AuthenticatedJson<QuotaDefaults>,
+    RequesterJson(requester, defaults): RequesterJson<QuotaDefaults>,
 ) -> Result<Json<QuotaDefaults>, ApiError> {
-    let (tenant, limit_bytes) = (call.tenant(), defaults.user_limit_bytes);
-    state.ops.propose(&call, command::quota::SetUserDefault { tenant, limit_bytes }).await?;
+    let (tenant, limit_bytes) = (requester.tenant()?, defaults.user_limit_bytes);
+    state
+        .ops
+        .propose_as(requester.authority(), command::quota::SetUserDefault { tenant, limit_bytes })
+        .await?;
     Ok(Json(defaults))
 }
 
@@ -220,9 +224,9 @@ async fn put_quota_defaults(
     responses((status = 200, description = "The quota.", body = Quota)))]
 async fn get_tenant_quota(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    shown(&state, &call, QuotaTarget::Tenant(call.tenant())).await
+    shown(&state, &requester, QuotaTarget::Tenant(requester.tenant()?)).await
 }
 
 /// Set the tenant's quota
@@ -232,21 +236,17 @@ async fn get_tenant_quota(
     responses((status = 200, description = "The updated quota.", body = Quota)))]
 async fn put_tenant_quota(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, body): AuthenticatedJson<PutQuota>,
+    RequesterJson(requester, body): RequesterJson<PutQuota>,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    put(&state, &call, QuotaTarget::Tenant(call.tenant()), body).await
+    put(&state, &requester, QuotaTarget::Tenant(requester.tenant()?), body).await
 }
 
-async fn partner(state: &ApiState, call: &Call) -> Result<QuotaTarget, OpError> {
-    let tenant = call.tenant();
-    state
-        .ops
-        .query(call, move |tables, _| {
-            let row =
-                people::tenant(tables, tenant)?.ok_or(Refusal::NotFound(ResourceKind::Tenant))?;
-            Ok(QuotaTarget::Partner(row.partner))
-        })
-        .await
+async fn partner(state: &ApiState, requester: &Requester) -> Result<QuotaTarget, ApiError> {
+    let tenant = requester.tenant()?;
+    let row =
+        requester.query(state, |_, _| Ok(()), move |tables| Ok(people::tenant(tables, tenant)?));
+    let row = row.await?.ok_or_else(|| ApiError::not_found(ResourceKind::Tenant))?;
+    Ok(QuotaTarget::Partner(row.partner))
 }
 
 /// Get the partner's quota
@@ -254,9 +254,9 @@ async fn partner(state: &ApiState, call: &Call) -> Result<QuotaTarget, OpError> 
     responses((status = 200, description = "The quota.", body = Quota)))]
 async fn get_partner_quota(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    shown(&state, &call, partner(&state, &call).await?).await
+    shown(&state, &requester, partner(&state, &requester).await?).await
 }
 
 /// Set the partner's quota
@@ -266,10 +266,10 @@ async fn get_partner_quota(
     responses((status = 200, description = "The updated quota.", body = Quota)))]
 async fn put_partner_quota(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, body): AuthenticatedJson<PutQuota>,
+    RequesterJson(requester, body): RequesterJson<PutQuota>,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    let target = partner(&state, &call).await?;
-    put(&state, &call, target, body).await
+    let target = partner(&state, &requester).await?;
+    put(&state, &requester, target, body).await
 }
 
 /// Get a quota
@@ -280,9 +280,9 @@ async fn put_partner_quota(
 async fn get_quota(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    shown(&state, &call, target_in_path(call.tenant(), &kind, &id)?).await
+    shown(&state, &requester, target_in_path(requester.tenant()?, &kind, &id)?).await
 }
 
 /// Set a quota
@@ -292,10 +292,10 @@ async fn get_quota(
 async fn put_quota(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    AuthenticatedJson(call, body): AuthenticatedJson<PutQuota>,
+    RequesterJson(requester, body): RequesterJson<PutQuota>,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    let target = target_in_path(call.tenant(), &kind, &id)?;
-    put(&state, &call, target, body).await
+    let target = target_in_path(requester.tenant()?, &kind, &id)?;
+    put(&state, &requester, target, body).await
 }
 
 /// Remove a quota
@@ -304,10 +304,10 @@ async fn put_quota(
 async fn remove_quota(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Done, ApiError> {
-    let target = target_in_path(call.tenant(), &kind, &id)?;
-    state.ops.propose(&call, command::quota::Remove { target }).await?;
+    let target = target_in_path(requester.tenant()?, &kind, &id)?;
+    state.ops.propose_as(requester.authority(), command::quota::Remove { target }).await?;
     Ok(Done)
 }
 
@@ -320,13 +320,13 @@ async fn remove_quota(
 async fn exempt_quota(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    AuthenticatedJson(call, body): AuthenticatedJson<ExemptQuota>,
+    RequesterJson(requester, body): RequesterJson<ExemptQuota>,
 ) -> Result<Tagged<Json<Quota>>, ApiError> {
-    let target = target_in_path(call.tenant(), &kind, &id)?;
+    let target = target_in_path(requester.tenant()?, &kind, &id)?;
     let (exempt, reason) = (body.exempt, body.exempt_reason);
     let command = command::quota::SetExempt { target, exempt, reason };
-    state.ops.propose(&call, command).await?;
-    shown(&state, &call, target).await
+    state.ops.propose_as(requester.authority(), command).await?;
+    shown(&state, &requester, target).await
 }
 
 /// Returns the difference between a target's stored usage and a recount, in bytes.

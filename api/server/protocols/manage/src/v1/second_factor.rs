@@ -26,6 +26,7 @@ use node_base::UserId;
 
 use super::app_passwords::require_admin;
 use super::passwords::built_in_issuer;
+use super::requester::Requester;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
@@ -174,10 +175,13 @@ async fn get_user_second_factor(
 async fn reset_second_factor(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Done, ApiError> {
-    require_admin(&state, &call).await?;
-    state.ops.propose(&call, Reset { user: path_id(&id, ResourceKind::User)? }).await?;
+    requester.require_admin(&state).await?;
+    state
+        .ops
+        .propose_as(requester.authority(), Reset { user: path_id(&id, ResourceKind::User)? })
+        .await?;
     Ok(Done)
 }
 

@@ -3,16 +3,22 @@
 use api_http::error::ApiError;
 use api_http::extract::path_id;
 use api_http::routing::{Routes, route, routes};
-use api_identity::caller::{Authenticated, AuthenticatedJson};
-use api_ops::meta::command::deletion::Cancel;
+use api_ops::meta::access::Viewer;
+use api_ops::meta::command::deletion::{Cancel, GRACE_DAYS_DEFAULT, Request};
 use api_ops::meta::outcome::ResourceKind;
-use api_ops::meta::query::{deletion, people};
-use api_types::v1::tenant_deletions::{DeleteTenant, TenantDeletionList};
+use api_ops::meta::query::{Denied, deletion, people};
+use api_ops::meta::table::deletion::{self as rows, DeletionPhase};
+use api_ops::meta::{Reader, TableError};
+use api_types::Time;
+use api_types::v1::tenant_deletions::{
+    DeleteTenant, TenantDeletion, TenantDeletionList, TenantDeletionState,
+};
 use axum::Json;
 use axum::extract::{Path, State};
 use http::StatusCode;
+use node_base::TenantId;
 
-use crate::admin::deletion::{command, present};
+use super::requester::{Requester, RequesterJson};
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
@@ -28,20 +34,55 @@ pub(crate) fn routes() -> Routes<ApiState> {
     responses((status = 200, description = "The deletions.", body = TenantDeletionList)))]
 async fn list_tenant_deletions(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<TenantDeletionList>, ApiError> {
-    let query = state.ops.query(&call, |tables, viewer| {
-        let own = people::tenant(tables, viewer.tenant())?.map(|row| row.partner);
-        people::require_partner_admin(tables, viewer, own)??;
-        let mut deletions = Vec::new();
-        for (tenant, row) in deletion::all(tables)? {
-            if people::require_partner_admin(tables, viewer, Some(row.partner))?.is_ok() {
-                deletions.push(present(tables, (tenant, row))?);
-            }
+    let deletions = match &requester {
+        Requester::User(call) => state.ops.query(call, managed_deletions).await?,
+        Requester::Operator { .. } => state.ops.read_linearizable(all_deletions).await?,
+    };
+    Ok(Json(TenantDeletionList { deletions }))
+}
+
+fn all_deletions(tables: &dyn Reader) -> Result<Vec<TenantDeletion>, TableError> {
+    deletion::all(tables)?.into_iter().map(|row| present(tables, row)).collect()
+}
+
+fn managed_deletions(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<TenantDeletion>, Denied> {
+    let own = people::tenant(tables, viewer.tenant())?.map(|row| row.partner);
+    people::require_partner_admin(tables, viewer, own)??;
+    let mut deletions = Vec::new();
+    for (tenant, row) in deletion::all(tables)? {
+        if people::require_partner_admin(tables, viewer, Some(row.partner))?.is_ok() {
+            deletions.push(present(tables, (tenant, row))?);
         }
-        Ok(TenantDeletionList { deletions })
-    });
-    Ok(Json(query.await?))
+    }
+    Ok(deletions)
+}
+
+fn present(
+    tables: &dyn Reader,
+    (tenant, row): (TenantId, rows::TenantDeletion),
+) -> Result<TenantDeletion, TableError> {
+    use TenantDeletionState::{Blocked, Collecting, Purging, Scheduled, Wiping};
+    let (state, blocked_reason) = match &row.phase {
+        DeletionPhase::Scheduled(Some(reason)) => (Blocked, Some(reason.to_string())),
+        DeletionPhase::Scheduled(None) | DeletionPhase::Checking(_) => (Scheduled, None),
+        DeletionPhase::Rows(_) | DeletionPhase::Chunks(_) => (Purging, None),
+        DeletionPhase::Collecting => (Collecting, None),
+        DeletionPhase::Drives { .. } | DeletionPhase::Storage(_) => (Wiping, None),
+    };
+    Ok(TenantDeletion {
+        awaited_node_ids: deletion::awaited_nodes(tables, &row)?.iter().map(|id| id.0).collect(),
+        tenant_id: tenant.to_string(),
+        tenant_name: row.name,
+        partner_id: row.partner.to_string(),
+        state,
+        requested_at: Time(row.requested_at),
+        purge_at: Time(row.purge_at),
+        blocked_reason,
+        deleted_rows: row.deleted_rows,
+        deleted_chunks: row.deleted_chunks,
+    })
 }
 
 /// Schedule the deletion of a tenant
@@ -55,9 +96,14 @@ async fn list_tenant_deletions(
 async fn schedule_tenant_deletion(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    AuthenticatedJson(call, request): AuthenticatedJson<DeleteTenant>,
+    RequesterJson(requester, request): RequesterJson<DeleteTenant>,
 ) -> Result<StatusCode, ApiError> {
-    state.ops.propose(&call, command(path_id(&id, ResourceKind::Tenant)?, request)).await?;
+    let command = Request {
+        tenant: path_id(&id, ResourceKind::Tenant)?,
+        name: request.confirm_name,
+        grace_days: request.grace_days.unwrap_or(GRACE_DAYS_DEFAULT),
+    };
+    state.ops.propose_as(requester.authority(), command).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -69,8 +115,11 @@ async fn schedule_tenant_deletion(
 async fn cancel_tenant_deletion(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<StatusCode, ApiError> {
-    state.ops.propose(&call, Cancel { tenant: path_id(&id, ResourceKind::Tenant)? }).await?;
+    state
+        .ops
+        .propose_as(requester.authority(), Cancel { tenant: path_id(&id, ResourceKind::Tenant)? })
+        .await?;
     Ok(StatusCode::NO_CONTENT)
 }

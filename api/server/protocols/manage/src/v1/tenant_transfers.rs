@@ -1,11 +1,11 @@
 //! Handlers that export and import tenants, for super administrators.
 
-use api_backup::transfer::Transfers;
+use api_backup::transfer::{ImportRequest, Transfers};
 use api_http::error::ApiError;
 use api_http::extract::{self, path_id};
 use api_http::limits::Cost;
 use api_http::routing::{Routes, route, routes};
-use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_identity::caller::Authenticated;
 use api_ops::Authority;
 use api_ops::meta::outcome::ResourceKind;
 use api_types::v1::transfers::{
@@ -17,7 +17,8 @@ use axum::response::IntoResponse;
 use http::{StatusCode, header};
 use node_base::crypto::SecretKey;
 
-use crate::admin::transfers::{TransferResponse, export_as, import_as, present};
+use super::requester::{Requester, RequesterJson};
+use crate::present::transfer::present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
@@ -45,6 +46,11 @@ async fn generate_tenant_export_key(
     Ok(([(header::CACHE_CONTROL, "private, no-store")], Json(TenantExportKey { key })))
 }
 
+fn parse_key(text: &str) -> Result<SecretKey, ApiError> {
+    let key = SecretKey::from_text(text.as_bytes());
+    key.map_err(|error| ApiError::invalid("body", &["key"], error.to_string()))
+}
+
 /// Export a tenant
 ///
 /// Starts a job that adds a snapshot of the tenant to an encrypted archive. It copies only the
@@ -54,11 +60,15 @@ async fn generate_tenant_export_key(
     responses((status = 202, description = "The export.", body = TenantTransfer)))]
 async fn export_tenant(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, body): AuthenticatedJson<StartTenantExport>,
+    RequesterJson(requester, body): RequesterJson<StartTenantExport>,
 ) -> Result<(StatusCode, Json<TenantTransfer>), ApiError> {
-    state.backups.authorize(Authority::User(&call)).await?;
+    state.backups.authorize(requester.authority()).await?;
     let tenant = extract::id("body", "tenant_id", &body.tenant_id)?;
-    Ok((StatusCode::ACCEPTED, export_as(&state, Authority::User(&call), tenant, body).await?))
+    let key = parse_key(&body.key)?;
+    let transfers = Transfers(&state.backups);
+    let started =
+        transfers.export(requester.authority(), tenant, &body.target, &key, body.accept_loss);
+    Ok((StatusCode::ACCEPTED, Json(present(Box::pin(started).await?))))
 }
 
 /// Import a tenant
@@ -70,9 +80,9 @@ async fn export_tenant(
     responses((status = 202, description = "The import.", body = TenantTransfer)))]
 async fn import_tenant(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, body): AuthenticatedJson<StartTenantImport>,
+    RequesterJson(requester, body): RequesterJson<StartTenantImport>,
 ) -> Result<(StatusCode, Json<TenantTransfer>), ApiError> {
-    state.backups.authorize(Authority::User(&call)).await?;
+    state.backups.authorize(requester.authority()).await?;
     let partner = match &body.partner_id {
         Some(id) => extract::id("body", "partner_id", id)?,
         None => {
@@ -80,7 +90,20 @@ async fn import_tenant(
             default.ok_or_else(|| ApiError::not_found(ResourceKind::Partner))?
         }
     };
-    Ok((StatusCode::ACCEPTED, import_as(&state, Authority::User(&call), partner, body).await?))
+    let request = ImportRequest {
+        key: (!body.key.trim().is_empty()).then(|| parse_key(&body.key)).transpose()?,
+        target: body.target,
+        tenant: body.tenant,
+        snapshot: body.snapshot,
+        follows: body.follow,
+        partner,
+        name: body.name,
+        activates: body.activate,
+        accepts_loss: body.accept_loss,
+    };
+    let (view, notes) =
+        Box::pin(Transfers(&state.backups).import(requester.authority(), request)).await?;
+    Ok((StatusCode::ACCEPTED, Json(TenantTransfer { notes, ..present(view) })))
 }
 
 /// List exports and imports of tenants
@@ -90,9 +113,9 @@ async fn import_tenant(
     responses((status = 200, description = "The transfers.", body = TenantTransferList)))]
 async fn list_tenant_transfers(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<TenantTransferList>, ApiError> {
-    let views = Transfers(&state.backups).list(Authority::User(&call)).await?;
+    let views = Transfers(&state.backups).list(requester.authority()).await?;
     Ok(Json(TenantTransferList { transfers: views.into_iter().map(present).collect() }))
 }
 
@@ -105,9 +128,9 @@ async fn list_tenant_transfers(
 async fn get_tenant_transfer(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
-) -> TransferResponse {
-    let authority = Authority::User(&call);
+    requester: Requester,
+) -> Result<Json<TenantTransfer>, ApiError> {
+    let authority = requester.authority();
     // A caller without the role gets 403 even for a malformed id.
     state.backups.authorize(authority).await?;
     Ok(Json(present(

@@ -4,13 +4,13 @@ use api_http::error::ApiError;
 use api_http::extract::{JsonBody, not_null, path_id};
 use api_http::response::Tagged;
 use api_http::routing::{Routes, route, routes};
-use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_identity::caller::Authenticated;
 use api_identity::issuer::password::generate;
 use api_ops::meta::command::people::{AppointAdministrator, SignInMethods};
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::people;
-use api_ops::meta::table::people::{AccountStatus, AdminRole, Tenants};
-use api_ops::meta::{Refusal, Scope, command, table};
+use api_ops::meta::table::people::{AccountStatus, AdminRole};
+use api_ops::meta::{Refusal, Scope, command};
 use api_ops::{Call, OpError};
 use api_types::v1::admin::Tenant;
 use api_types::v1::console::{CreateAdministrator, CreatedAdministrator};
@@ -22,6 +22,7 @@ use axum::response::{IntoResponse, Response};
 use http::{StatusCode, header};
 use node_base::TenantId;
 
+use super::requester::{Requester, RequesterJson};
 use super::{app_passwords, passwords, service_accounts};
 use crate::present;
 use crate::state::ApiState;
@@ -35,17 +36,20 @@ pub(crate) fn routes() -> Routes<ApiState> {
 
 async fn managed(
     state: &ApiState,
-    call: &Call,
+    requester: &Requester,
     id: TenantId,
 ) -> Result<Tagged<Json<Tenant>>, OpError> {
-    let query = state.ops.query(call, move |tables, viewer| {
-        let own = people::tenant(tables, viewer.tenant())?.map(|row| row.partner);
-        people::require_partner_admin(tables, viewer, own)??;
-        let row = people::tenant(tables, id)?.ok_or(Refusal::NotFound(ResourceKind::Tenant))?;
-        people::require_partner_admin(tables, viewer, Some(row.partner))?
-            .map_err(|_| Refusal::NotFound(ResourceKind::Tenant))?;
-        Ok(Tagged(table::etag::<Tenants>(&row)?, Json(present::people::tenant(id, &row))))
-    });
+    let query = requester.query(
+        state,
+        move |tables, viewer| {
+            let own = people::tenant(tables, viewer.tenant())?.map(|row| row.partner);
+            people::require_partner_admin(tables, viewer, own)??;
+            let row = people::tenant(tables, id)?.ok_or(Refusal::NotFound(ResourceKind::Tenant))?;
+            let verdict = people::require_partner_admin(tables, viewer, Some(row.partner))?;
+            Ok(verdict.map_err(|_| Refusal::NotFound(ResourceKind::Tenant))?)
+        },
+        move |tables| super::admin::tagged_tenant(tables, id),
+    );
     query.await
 }
 
@@ -55,9 +59,9 @@ async fn managed(
 async fn get_managed_tenant(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Tagged<Json<Tenant>>, ApiError> {
-    Ok(managed(&state, &call, path_id(&id, ResourceKind::Tenant)?).await?)
+    Ok(managed(&state, &requester, path_id(&id, ResourceKind::Tenant)?).await?)
 }
 
 /// Rename, suspend or reactivate a partner's tenant
@@ -69,20 +73,21 @@ async fn get_managed_tenant(
 async fn update_managed_tenant(
     State(state): State<ApiState>,
     Path(id): Path<String>,
-    AuthenticatedJson(call, patch): AuthenticatedJson<PatchManagedTenant>,
+    RequesterJson(requester, patch): RequesterJson<PatchManagedTenant>,
 ) -> Result<Tagged<Json<Tenant>>, ApiError> {
     let tenant = path_id(&id, ResourceKind::Tenant)?;
-    let Tagged(_, Json(before)) = managed(&state, &call, tenant).await?;
+    let Tagged(_, Json(before)) = managed(&state, &requester, tenant).await?;
     let account_status = not_null("status", patch.status)?.map(present::people::standing_row);
-    if tenant == call.tenant() && account_status == Some(AccountStatus::Suspended) {
+    let is_own = matches!(&requester, Requester::User(call) if call.tenant() == tenant);
+    if is_own && account_status == Some(AccountStatus::Suspended) {
         let message = "you cannot suspend the tenant of your own account";
         return Err(ApiError::invalid("body", &["status"], message));
     }
     let display_name = patch.display_name.into_option().map(|name| name.unwrap_or(before.name));
     let command =
         command::people::UpdateTenant { tenant, display_name, account_status, settings: None };
-    state.ops.propose(&call, command).await?;
-    Ok(managed(&state, &call, tenant).await?)
+    state.ops.propose_as(requester.authority(), command).await?;
+    Ok(managed(&state, &requester, tenant).await?)
 }
 
 /// Checks the role before any expensive work. The command checks it again.

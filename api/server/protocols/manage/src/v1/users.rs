@@ -17,8 +17,9 @@ use api_ops::{Call, OpError};
 use api_types::v1::admin::{CreateUser, PatchUser, User, UserList, UsersQuery};
 use axum::Json;
 use axum::extract::{Path, State};
-use node_base::{UserId, limits};
+use node_base::{TenantId, UserId};
 
+use super::requester::{Requester, tenant_admin};
 use crate::present;
 use crate::state::ApiState;
 
@@ -36,20 +37,18 @@ pub(crate) fn routes() -> Routes<ApiState> {
     responses((status = 200, description = "A page of users.", body = UserList)))]
 async fn list_users(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     Query(query): Query<UsersQuery>,
 ) -> Result<Json<UserList>, ApiError> {
-    let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
-    let tenant = call.tenant();
+    let (offset, limit) = bounds(query.limit, query.offset, requester.page_max())?;
+    let tenant = requester.tenant()?;
     let filter = UserFilter {
         search: query.search,
         status: query.status.map(present::people::user_status_row),
         is_admin: query.is_admin,
     };
-    let (users, total) = state
-        .ops
-        .query(&call, move |tables, viewer| {
-            viewer.require_role(Scope::TenantAdmin, AdminRole::TenantAdmin)?;
+    let (users, total) = requester
+        .query(&state, tenant_admin, move |tables| {
             let page = people::users(tables, tenant, &filter, offset, limit)?;
             let mut users = Vec::with_capacity(page.items.len());
             for (id, row) in page.items {
@@ -90,12 +89,11 @@ pub(super) async fn shown(
 
 /// Returns a user whom the caller has just changed. The caller is not checked again, because the
 /// change may have paused its credential or removed its role.
-async fn changed(
+pub(super) async fn changed(
     state: &ApiState,
-    call: &Call,
+    tenant: TenantId,
     id: UserId,
 ) -> Result<Tagged<Json<User>>, ApiError> {
-    let tenant = call.tenant();
     let read = state.ops.read_linearizable(move |tables| {
         let limit = quota::quota(tables, QuotaTarget::User(tenant, id))?;
         Ok((people::user(tables, tenant, id)?, limit.map(|limit| limit.limit_bytes)))
@@ -227,7 +225,7 @@ async fn update_user(
     if let Some(wanted) = wanted {
         set_limit(&state, &call, user, limit, wanted).await?;
     }
-    changed(&state, &call, user).await
+    changed(&state, call.tenant(), user).await
 }
 
 /// Delete a user
@@ -258,7 +256,7 @@ async fn set_suspended(
     // The command also accepts the scope of SCIM.
     super::app_passwords::require_admin(state, call).await?;
     state.ops.propose(call, command).await?;
-    changed(state, call, user).await
+    changed(state, call.tenant(), user).await
 }
 
 /// Suspend a user

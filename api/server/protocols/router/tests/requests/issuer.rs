@@ -516,19 +516,22 @@ fn the_private_socket_issues_tokens_and_creates_users() {
         let role = json!({"user": "ann@example.com", "admin_role": "tenant_admin"});
         let ann = admin_post(&fixture, "/users/role", role).await.expect(200).json();
         assert_eq!(ann["admin_role"], "tenant_admin");
-        admin_post(&fixture, "/partners", json!({"name": "acme"})).await.expect(200);
-        let tenant = json!({"name": "branch", "partner": "ACME"});
-        admin_post(&fixture, "/tenants", tenant).await.expect(200);
+        let partner = json!({"name": "acme"});
+        let partner =
+            admin_post(&fixture, "/api/v1/admin/partners", partner).await.expect(201).json();
+        let tenants =
+            format!("/api/v1/admin/partners/{}/tenants", partner["id"].as_str().expect("an id"));
+        admin_post(&fixture, &tenants, json!({"name": "branch"})).await.expect(201);
         for (path, list, count) in [
-            ("/users", "users", 5),
-            ("/tenants", "tenants", 2),
-            ("/partners", "partners", 2),
-            ("/status", "drives", 1),
+            ("/tenants", "", 2),
+            ("/api/v1/admin/partners", "/partners", 2),
+            ("/status", "/drives", 1),
         ] {
             let socket = api::socket::router(fixture.state.clone());
             let request = http::Request::get(path).body(axum::body::Body::empty());
             let response = send_to(socket, request.expect("a request")).await.expect(200).json();
-            assert_eq!(response[list].as_array().map(Vec::len), Some(count), "{response}");
+            let list = response.pointer(list).and_then(|list| list.as_array());
+            assert_eq!(list.map(Vec::len), Some(count), "{response}");
         }
     });
 }

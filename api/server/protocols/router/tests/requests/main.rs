@@ -39,6 +39,7 @@ mod metrics;
 mod notices;
 mod openapi;
 mod operations;
+mod operator;
 mod overrides;
 mod pages;
 mod problems;
