@@ -7,8 +7,8 @@
  *
  * `company` is a small company, and `later` is the same after a day's work. `rules SEED` adds
  * random rules and shares, and `hidden SEED` also hides all groups but the first. `apps` adds other
- * apps' groups and guests, `many COUNT` adds files, and `recorded DIRECTORY` loads recordings.
- * `described FILE` adds a team folder.
+ * apps' groups and guests, `many COUNT` adds files, and `described FILE` adds a team folder.
+ * `office` is another installation, with all columns. In `office expired`, a share has ended.
  */
 
 declare(strict_types=1);
@@ -101,23 +101,7 @@ function rule(int $item, string $kind, string $principal, int $allow, int $deny)
     add('group_folders_acl', ...$row, acl_id: ++$id, mapping_type: $kind, mapping_id: $principal);
 }
 
-if ($scenario === 'recorded') {
-    $types = [];
-    foreach (array_slice(file("$argument/db/columns.tsv", FILE_IGNORE_NEW_LINES), 1) as $line) {
-        [$table, $column, $kind] = explode("\t", $line);
-        $types[substr($table, 3)][$column] = strtok($kind, ' ');
-    }
-    foreach (array_keys($types) as $table) {
-        $tables[$table] = json_decode(file_get_contents("$argument/db/oc_$table.json"), true) ?? [];
-    }
-    // The recordings have the size of each file, but not its content.
-    foreach (array_slice(file("$argument/data-directory.tsv", FILE_IGNORE_NEW_LINES), 1) as $line) {
-        [$kind, $size, , $path] = explode("\t", $line);
-        store($path, $kind === 'd' ? null : str_pad('', (int) $size, md5($path)));
-    }
-} else {
-    require __DIR__ . '/company.php';
-}
+require __DIR__ . ($scenario === 'office' ? '/office.php' : '/company.php');
 
 $socket = $type === 'mysql' ? explode(':', $host)[1] : $host;
 $pdo = new PDO(match ($type) {
@@ -138,7 +122,6 @@ foreach ($tables as $table => $rows) {
     $definitions = [];
     foreach ($columns as $column => $kind) {
         $definitions[] = "\"$column\" " . match (true) {
-            $kind === 'character' => 'text',
             $kind === 'timestamp' && $type !== 'pgsql' => 'datetime',
             $kind === 'json' && $type === 'sqlite3' => 'text',
             default => $kind,
@@ -154,7 +137,6 @@ foreach ($tables as $table => $rows) {
             !isset($row[$column]) => null,
             is_array($row[$column]) => json_encode($row[$column]),
             is_bool($row[$column]) => (int) $row[$column],
-            $columns[$column] === 'timestamp' => strtr($row[$column], 'T', ' '),
             default => $row[$column],
         }, array_keys($columns)));
     }

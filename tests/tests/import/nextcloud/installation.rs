@@ -88,7 +88,7 @@ impl Installation {
     }
 }
 
-pub(super) fn succeed(command: &mut Command) -> Ran {
+fn succeed(command: &mut Command) -> Ran {
     let ran = Ran::of(command);
     assert_eq!(ran.code, Some(0), "{command:?}: {}{}", ran.output, ran.errors);
     ran

@@ -3,7 +3,7 @@
 mod installation;
 mod model;
 mod node;
-mod recorded;
+mod office;
 
 use std::collections::BTreeMap;
 use std::fs;

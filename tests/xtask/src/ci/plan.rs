@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 use std::process::Command;
-use std::{env, fs, io};
+use std::{fs, io};
 
 use super::inputs::{files_read_by, is_data_in};
 use super::output::Format;
@@ -51,7 +51,6 @@ impl<'a> Plan<'a> {
             ("_needs_root", project::output(Command::new("id").arg("-u"))?.trim() == "0"),
             ("_needs_vault", has("vault")),
             ("_needs_garage", has("garage")),
-            ("_needs_recordings", env::var_os("SCAIDRIVE_TEST_NEXTCLOUD_RECORDINGS").is_some()),
         ];
         let unmet = needs.into_iter().filter(|(_, is_met)| !is_met).map(|(suffix, _)| suffix);
         Ok(Self {
