@@ -100,5 +100,16 @@ fn an_unmapped_deny_that_closes_everything_is_named() {
     put(&site.samba.path(), FILE, "a");
     let acl = [Ace::deny(guests, Ace::FULL, 0), Ace::allow("everyone", Ace::FULL, 0)];
     site.samba.set_share_acl(&acl);
-    assert_error(&site.sync(), "", guests);
+    let run = site.sync();
+    assert_run(&run, "partial", &[("pulled", 1)]);
+    assert_error(&run, "", &format!("({guests}) applies to everyone"));
+    let readers = || [0, 1, 2].map(|user| site.downloads(user, &site.items()[FILE]));
+    assert_eq!(readers(), [false; 3]);
+
+    // The remedy that the error names opens the file, as it is at the source.
+    let table = json!({ "mappings": [{ "source": guests, "target": "nobody" }] });
+    site.admin.call(200, "PUT", &format!("{}/identity-mappings", site.connector.path), table);
+    assert_run(&site.sync(), "succeeded", &[]);
+    assert_eq!(readers(), [true; 3]);
+    assert!(Samba::USERS.iter().all(|name| site.samba.user(name).read(FILE).is_ok()));
 }
