@@ -23,7 +23,6 @@ mod report;
 mod run;
 mod session;
 mod tree;
-mod workbook;
 
 pub use crate::pass::{Listed, Options, Pass, Records};
 pub use crate::run::run;

@@ -4,7 +4,11 @@ const SHEET = (name: string, text: string) =>
   `<table name="${name}"><table-row><table-cell><p>${text}</p></table-cell></table-row></table>`;
 const TEXTS = [
   ['4.txt', 'cef2f7b8f2', 'Отчёт'],
-  ['5.txt', 'b1a8b8e6', '报告'],
+  [
+    '5.txt',
+    'd5e2cac7d2bbb8f6d3c3d3dab2e2cad4b5c4d6d0cec4cec4bcfea1a3',
+    '这是一个用于测试的中文文件。',
+  ],
   ['6.txt', '95f18d908f91', '報告書'],
 ] as const;
 

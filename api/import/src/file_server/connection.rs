@@ -4,7 +4,8 @@ use api_client::{Call, CallError, Payload};
 use api_sync_engine::{Exit, Failure};
 use api_types::v1::Item;
 use api_types::v1::connectors::{
-    ConnectorRunDetails, ConnectorRunStatus, ConnectorTest, ConnectorType, SmbConnector,
+    ConnectorRunDetails, ConnectorRunStatus, ConnectorTest, ConnectorType, IdentityMappings,
+    SmbConnector,
 };
 use api_types::v1::folders::Folder;
 use node_base::{Duration, backoff};
@@ -13,6 +14,7 @@ use serde_json::{Value, json};
 use super::Job;
 use crate::Pass;
 use crate::export::omissions::system_patterns;
+use crate::findings::FindingKind;
 use crate::people::label;
 
 const CONNECTORS: &str = "smb-connectors";
@@ -132,7 +134,15 @@ impl<'a> Connection<'a> {
         client.tell(Call::patch(&[CONNECTORS, &self.id]).json(&settings(job))?).await?;
         if let Some(table) = &job.settings.accounts {
             let table = Payload::Whole(table.clone().into(), "text/csv".to_owned());
-            client.tell(self.mappings(Call::put).payload(table)).await?;
+            let saved: IdentityMappings =
+                client.ask(self.mappings(Call::put).payload(table)).await?;
+            if let Some(encoding) = saved.assumed_encoding {
+                let detail = format!(
+                    "The table of accounts is not Unicode, so its encoding was guessed: \
+                     {encoding}. If an account in it stays unmapped, save the table as UTF-8."
+                );
+                self.pass.report(FindingKind::Note, "", detail);
+            }
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ use std::io::Write;
 
 use api_client::Call;
 use api_sync_engine::Failure;
+use api_tables::{BYTE_ORDER_MARK, LineEnd, encode_rows};
 use api_types::v1::connectors::{
     ConnectorListType, ConnectorPathList, ConnectorRunDetails, IdentityMappings, SourcePrincipal,
 };
@@ -13,7 +14,7 @@ use super::connection::Connection;
 use crate::export::omissions::system_reason;
 use crate::findings::FindingKind::{AccessLost, Changed, Conflict, Failed, LeftBehind, Note};
 use crate::findings::{Finding, FindingKind};
-use crate::{Pass, disk, report};
+use crate::{Pass, disk};
 
 /// The table of the accounts that are not mapped, in the report's folder.
 const UNMAPPED_FILE: &str = "unmapped.csv";
@@ -131,10 +132,9 @@ fn report_unmapped(pass: &Pass, table: &IdentityMappings) -> Result<(), Failure>
     let write = || {
         pass.engine.host.files().create_folders(folder, false)?;
         let mut file = disk::create(&folder.join(UNMAPPED_FILE))?;
-        file.write_all(report::BYTE_ORDER_MARK.as_bytes())?;
-        let mut writer = csv::Writer::from_writer(file);
-        rows.iter().try_for_each(|row| writer.write_record(row.map(report::as_text)))?;
-        writer.flush()
+        file.write_all(BYTE_ORDER_MARK.as_bytes())?;
+        file.write_all(&encode_rows(&rows, LineEnd::Lf))?;
+        file.flush()
     };
     write().map_err(|error| Failure::file("writing the report into", folder, &error))
 }

@@ -15,7 +15,7 @@ pub(super) struct Settings {
     pub(super) user: String,
     pub(super) homes: Option<String>,
     pub(super) excluded: Vec<String>,
-    /// As CSV.
+    /// The file of the table, which the server reads.
     pub(super) accounts: Option<Vec<u8>>,
 }
 
@@ -42,8 +42,5 @@ impl Settings {
 fn read_accounts(engine: &Engine, path: &Path) -> Result<Vec<u8>, Failure> {
     let bytes = engine.host.read_small(path, ACCOUNTS_BYTES_MAX);
     let bytes = bytes.map_err(|error| Failure::file("reading", path, &error))?;
-    let bytes = bytes.ok_or("it is larger than 8 MiB");
-    let is_heading = |cell: &str| matches!(&*cell.trim().to_lowercase(), "target" | "ziel");
-    let table = bytes.and_then(|it| Ok(crate::workbook::as_csv(&it, is_heading)?.into_owned()));
-    table.map_err(|problem| Failure::usage(format!("cannot use {}: {problem}", path.display())))
+    bytes.ok_or_else(|| Failure::usage(format!("{} is larger than 8 MiB", path.display())))
 }

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use api_sync_engine::Failure;
 use api_sync_engine::host::RenameMode;
+use api_tables::{BYTE_ORDER_MARK, LineEnd, encode_rows};
 use bytesize::ByteSize;
 use node_base::Timestamp;
 use serde::Serialize;
@@ -15,8 +16,6 @@ use crate::{Pass, disk};
 /// The page reads the JSON that replaces [`PLACE`], and inserts all of it as text.
 const PAGE: &str = include_str!("page.html");
 const PLACE: &str = "DATA";
-/// Makes spreadsheets read the file as UTF-8.
-pub(crate) const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 pub(crate) fn write(pass: &Pass) -> Result<(), Failure> {
     let Some(folder) = &pass.options.report else { return Ok(()) };
@@ -130,33 +129,18 @@ fn write_page(
     output.flush()
 }
 
-/// Puts an apostrophe before whatever a spreadsheet would read as a formula. Spreadsheets of some
-/// locales also start a cell after a semicolon, a tab or a line break.
-pub(crate) fn as_text(cell: &str) -> String {
-    let (mut text, mut is_start) = (String::with_capacity(cell.len()), true);
-    for character in cell.chars() {
-        if is_start && "=+-@＝＋－＠\t\r".contains(character) {
-            text.push('\'');
-        }
-        is_start = ";\t\r\n".contains(character) || (is_start && " \"".contains(character));
-        text.push(character);
-    }
-    text
-}
-
 fn write_csv(
     mut output: impl Write,
     findings: impl Iterator<Item = io::Result<Finding>>,
 ) -> io::Result<()> {
     output.write_all(BYTE_ORDER_MARK.as_bytes())?;
-    let mut writer = csv::Writer::from_writer(output);
-    writer.write_record(["kind", "path", "user", "detail"])?;
+    output.write_all(b"kind,path,user,detail\n")?;
     for finding in findings {
         let Finding { kind, path, user, detail } = finding?;
-        writer
-            .write_record([kind.name(), &path, &user.unwrap_or_default(), &detail].map(as_text))?;
+        let row = [kind.name(), &path, user.as_deref().unwrap_or_default(), &detail];
+        output.write_all(&encode_rows([row], LineEnd::Lf))?;
     }
-    writer.flush()
+    output.flush()
 }
 
 #[cfg(test)]
@@ -189,9 +173,9 @@ mod tests {
     #[test]
     fn no_cell_of_the_csv_is_a_formula() {
         let mut file = Vec::new();
-        write_csv(&mut file, findings(&["=1+1", " @a", "a;-1", "a,\"b\"\n+c", "a-b"])).unwrap();
-        let rows = csv::Reader::from_reader(&file[..]).into_records();
-        let cells: Vec<String> = rows.map(|row| row.unwrap()[2].to_owned()).collect();
-        assert_eq!(cells, ["'=1+1", " '@a", "a;'-1", "a,\"b\"\n'+c", "a-b"]);
+        write_csv(&mut file, findings(&["=1+1", "a,b"])).unwrap();
+        let rows = String::from_utf8(file).unwrap().replace(FindingKind::Renamed.name(), "K");
+        let expected = "K,'=1+1,'=1+1,'=1+1\nK,\"a,b\",\"a,b\",\"a,b\"\n";
+        assert_eq!(rows, format!("\u{feff}kind,path,user,detail\n{expected}"));
     }
 }

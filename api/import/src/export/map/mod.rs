@@ -9,6 +9,7 @@ use std::fmt;
 use std::path::Path;
 
 use api_sync_engine::{Failure, Host};
+use api_tables::Table;
 use unicode_normalization::UnicodeNormalization;
 
 use self::sheet::{Column, Row};
@@ -24,6 +25,8 @@ pub struct FolderMap {
     pub(super) excluded: Vec<Mapping>,
     /// The headings that name no column of the table.
     pub ignored_columns: Vec<String>,
+    /// The name of the file's encoding, if it is a guess.
+    pub assumed_encoding: Option<&'static str>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -190,7 +193,12 @@ impl FolderMap {
     pub fn whole(owner: Option<&str>, share: Option<&str>) -> Result<Self, Failure> {
         let mapping = Mapping::new(1, "/", owner.unwrap_or_default(), share.unwrap_or_default());
         let mappings = vec![mapping.and_then(Mapping::with_destination).map_err(Failure::usage)?];
-        Ok(Self { mappings, excluded: Vec::new(), ignored_columns: Vec::new() })
+        Ok(Self {
+            mappings,
+            excluded: Vec::new(),
+            ignored_columns: Vec::new(),
+            assumed_encoding: None,
+        })
     }
 
     pub fn read(host: &Host, path: &Path) -> Result<Self, Failure> {
@@ -205,7 +213,8 @@ impl FolderMap {
     pub(super) fn parse(bytes: &[u8]) -> Result<Self, String> {
         let (mut mappings, mut problems) = (Vec::<Mapping>::new(), Vec::new());
         let (mut by_share, mut excluded) = (BTreeMap::new(), Vec::new());
-        let ignored_columns = sheet::read(bytes, &mut |row| {
+        let table = Table::read(bytes, None, sheet::HEADER).map_err(|error| error.to_string())?;
+        let ignored_columns = sheet::read(&table, &mut |row| {
             let added = Mapping::of_row(row).and_then(|mapping| {
                 if mapping.owner.is_none() && mapping.share.is_none() {
                     excluded.push(mapping);
@@ -229,7 +238,7 @@ impl FolderMap {
         } else if mappings.is_empty() {
             return Err("it has no rows below its header".to_owned());
         }
-        Ok(Self { mappings, excluded, ignored_columns })
+        Ok(Self { mappings, excluded, ignored_columns, assumed_encoding: table.assumed_encoding })
     }
 
     /// Removes the source's own path from the folders that start with it.

@@ -1,11 +1,11 @@
-//! Reads the rows of the map from a workbook, or from CSV as spreadsheets and editors save it.
+//! Recognizes the map's columns, and checks the shape of its rows.
+
+use api_tables::{HeaderRule, QuoteError, Table};
 
 use super::{Role, fold};
 
-/// A title and empty rows may precede the header.
-const HEADER_ROW_MAX: usize = 30;
-/// Enough for the 16,384 columns of a spreadsheet, or for some thousand members.
-const LINE_BYTES_MAX: usize = 128 << 10;
+pub(super) const HEADER: HeaderRule =
+    HeaderRule { score: score_header, example: "folder,owner,share,contributors,readers" };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Column {
@@ -41,7 +41,7 @@ pub(super) struct Row<'a> {
     pub(super) number: u64,
     columns: &'a [Option<Column>],
     cells: Vec<String>,
-    is_unclosed: bool,
+    quote_error: Option<QuoteError>,
     /// The header's cells, with the empty ones at its end.
     width: usize,
 }
@@ -54,12 +54,14 @@ impl Row<'_> {
 
     /// Also refuses shifted cells, which would give someone the role of the next column.
     pub(super) fn check(&self) -> Result<(), String> {
-        if self.is_unclosed {
-            return Err("a quotation mark is not closed".to_owned());
+        if let Some(error) = self.quote_error {
+            return Err(error.to_string());
         }
-        let is_control = |it: char| it.is_control() && !it.is_whitespace();
-        if self.cells.iter().any(|cell| cell.contains(is_control)) {
-            return Err("it has an invisible control character; type it again".to_owned());
+        let is_damaged = |sign: char| {
+            sign == char::REPLACEMENT_CHARACTER || (sign.is_control() && !sign.is_whitespace())
+        };
+        if self.cells.iter().any(|cell| cell.contains(is_damaged)) {
+            return Err("it has an invisible or damaged character; type it again".to_owned());
         }
         let is_filled = |cell: &String| !cell.is_empty();
         let has_members = |at: usize| {
@@ -76,84 +78,28 @@ impl Row<'_> {
 }
 
 /// Passes each row below the header to `visit`, and returns the unknown headings.
-pub(super) fn read(bytes: &[u8], visit: &mut dyn FnMut(&Row)) -> Result<Vec<String>, String> {
-    let bytes =
-        crate::workbook::as_csv(bytes, |it| Column::of_heading(it) == Some(Column::Folder))?;
-    let is_old_workbook = bytes.starts_with(b"\xd0\xcf\x11\xe0");
-    let decoded = api_charset::decode_names(&bytes, None).filter(|_| !is_old_workbook);
-    let decoded = decoded.ok_or("it is not text; in your spreadsheet, save it as CSV")?;
-    if decoded.is_ambiguous {
-        return Err("its character encoding is unclear; save it as CSV in UTF-8".to_owned());
-    }
-    let text = decoded.text.trim_start_matches('\u{feff}').trim_end_matches(['\0', '\x1a']);
-    let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    if let Some(at) = text.lines().position(|line| line.len() > LINE_BYTES_MAX) {
-        return Err(format!("line {} is longer than {LINE_BYTES_MAX} bytes", at + 1));
-    }
-    let (separator, position, mut headings) = find_header(&text).ok_or(
-        "it has no header with the columns folder, and owner or share; start it with a line such \
-         as: folder,owner,share,contributors,readers",
-    )?;
-    let width = headings.len();
-    while headings.last().is_some_and(String::is_empty) {
-        headings.pop();
-    }
-    let columns: Vec<_> = headings.iter().map(|it| Column::of_heading(it)).collect();
+pub(super) fn read(table: &Table, visit: &mut dyn FnMut(&Row)) -> Result<Vec<String>, String> {
+    let columns: Vec<_> = table.headings().iter().map(|it| Column::of_heading(it)).collect();
     for single in [Column::Folder, Column::Owner, Column::Share, Column::Exclude] {
         if columns.iter().filter(|column| **column == Some(single)).count() > 1 {
             return Err(format!("its header has two columns for the {single:?}").to_lowercase());
         }
     }
-    for (number, cells, is_unclosed) in records(&text, separator).skip(position + 1) {
+    let width = table.header.cells.len();
+    for row in table.rows() {
+        let api_tables::Row { line, cells, quote_error } =
+            row.map_err(|error| error.to_string())?;
         let is_comment = cells[0].starts_with('#') && cells[1..].iter().all(String::is_empty);
-        // Joined tables repeat their header.
-        if !is_comment && !cells.starts_with(&headings) {
-            visit(&Row { number, columns: &columns, cells, is_unclosed, width });
+        if !is_comment {
+            visit(&Row { number: line, columns: &columns, cells, quote_error, width });
         }
     }
-    let unknown = headings.into_iter().zip(&columns).filter(|it| it.1.is_none());
-    Ok(unknown.map(|it| it.0).filter(|heading| !heading.is_empty()).collect())
+    let headings = table.headings().iter().zip(&columns);
+    let unknown = headings.filter(|(heading, column)| column.is_none() && !heading.is_empty());
+    Ok(unknown.map(|(heading, _)| heading.clone()).collect())
 }
 
-/// Returns the separator, the header's position among the records, and its cells.
-fn find_header(text: &str) -> Option<(u8, usize, Vec<String>)> {
-    let is_header = |cells: &[String]| {
-        let has = |column| cells.iter().any(|cell| Column::of_heading(cell) == Some(column));
-        has(Column::Folder) && (has(Column::Owner) || has(Column::Share))
-    };
-    let headers = b",;\t|".iter().filter_map(|&separator| {
-        let mut first = records(text, separator).take(HEADER_ROW_MAX).enumerate();
-        first.find(|(_, record)| is_header(&record.1)).map(|(at, it)| (separator, at, it.1))
-    });
-    headers.min_by_key(|header| header.1)
-}
-
-/// Returns the records that are not empty: the line, the cells, and whether a quote is left open.
-fn records(text: &str, separator: u8) -> impl Iterator<Item = (u64, Vec<String>, bool)> {
-    let mut builder = csv::ReaderBuilder::new();
-    builder.delimiter(separator).has_headers(false).flexible(true);
-    let mut reader = builder.from_reader(text.as_bytes());
-    let all = std::iter::from_fn(move || {
-        let (start, mut record) = (reader.position().clone(), csv::StringRecord::new());
-        // Text in memory has no read errors.
-        reader.read_record(&mut record).ok().filter(|is_read| *is_read)?;
-        let raw = text.get(start.byte() as usize..reader.position().byte() as usize)?;
-        let empty_lines = raw.len() - raw.trim_start_matches('\n').len();
-        // A quote after a space opens no cell, so the separators inside it have split the cell.
-        let is_split = |cell: &str| cell.starts_with(' ') && cell.matches('"').count() == 1;
-        let is_unclosed = raw.matches('"').count() % 2 == 1
-            && record.iter().any(|it| it.contains('\n'))
-            || record.iter().any(is_split);
-        let cells: Vec<String> = record.iter().map(clean).collect();
-        Some((start.line() + empty_lines as u64, cells, is_unclosed))
-    });
-    all.filter(|record| record.1.iter().any(|cell| !cell.is_empty()))
-}
-
-/// Removes invisible characters, and the quotes that follow a space or make Excel keep a text.
-fn clean(cell: &str) -> String {
-    let cell = cell.replace(['\u{200b}', '\u{200e}', '\u{200f}', '\u{feff}', '\u{ad}'], "");
-    let cell = cell.trim();
-    let quoted = cell.trim_start_matches('=').strip_prefix('"').and_then(|it| it.strip_suffix('"'));
-    quoted.filter(|inner| !inner.contains('"')).unwrap_or(cell).trim().to_owned()
+fn score_header(cells: &[String]) -> usize {
+    let has = |column| cells.iter().any(|cell| Column::of_heading(cell) == Some(column));
+    usize::from(has(Column::Folder) && (has(Column::Owner) || has(Column::Share)))
 }

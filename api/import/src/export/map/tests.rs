@@ -44,7 +44,9 @@ fn a_table_means_the_same_however_it_is_saved() {
     }
     let utf16 = "\u{feff}".encode_utf16().chain(TABLE.encode_utf16()).flat_map(u16::to_le_bytes);
     check(&utf16.collect::<Vec<u8>>(), Ok(MEANING));
-    check(&TABLE.chars().map(|it| it as u8).collect::<Vec<u8>>(), Ok(MEANING));
+    let latin: Vec<u8> = TABLE.chars().map(|it| it as u8).collect();
+    check(&latin, Ok(MEANING));
+    assert_eq!(FolderMap::parse(&latin).unwrap().assumed_encoding, Some("windows-1252"));
 }
 
 #[test]

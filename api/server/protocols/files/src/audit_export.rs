@@ -2,6 +2,7 @@
 
 use api_ops::OpError;
 use api_ops::audit::EventPages;
+use api_tables::{LineEnd, encode_rows};
 use api_types::v1::actors::AttributedEvent;
 use api_types::v1::audit_trail::AuditExportFormat;
 use axum::body::Body;
@@ -58,9 +59,8 @@ pub fn respond(tenant: TenantId, format: AuditExportFormat, pages: EventPages) -
 
 fn write_csv(bytes: &mut Vec<u8>, events: impl Iterator<Item = AttributedEvent>) {
     let name = |value: Value| value.as_str().unwrap_or_default().to_owned();
-    let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(bytes);
-    for AttributedEvent { event, actor } in events {
-        let cells = [
+    let rows = events.map(|AttributedEvent { event, actor }| {
+        [
             event.number.to_string(),
             event.timestamp.0.to_string(),
             event.event_id,
@@ -77,33 +77,12 @@ fn write_csv(bytes: &mut Vec<u8>, events: impl Iterator<Item = AttributedEvent>)
             event.user_agent.unwrap_or_default(),
             payload_cell(&serde_json::to_string(&event.payload).expect("a map of strings")),
             event.chain,
-        ];
-        writer.write_record(cells.map(|cell| as_text(&cell))).expect("memory can be written");
-    }
-    writer.flush().expect("memory can be written");
+        ]
+    });
+    bytes.extend(encode_rows(rows, LineEnd::CrLf));
 }
 
-/// Escapes the semicolons of a JSON text, so that [`as_text`] leaves its values unchanged.
+/// Escapes the semicolons of a JSON text, so that no formula is escaped inside its values.
 fn payload_cell(json: &str) -> String {
     json.replace(';', "\\u003b")
-}
-
-/// Puts an apostrophe before whatever a spreadsheet would read as a formula. That includes text
-/// after a semicolon, tab or line break, where spreadsheets of some locales start a new cell.
-pub fn as_text(cell: &str) -> String {
-    let is_plain = cell.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '{')
-        && !cell.bytes().any(|byte| matches!(byte, b';' | b'\t' | b'\r' | b'\n'));
-    if is_plain {
-        return cell.to_owned();
-    }
-    let (mut text, mut is_start) = (String::with_capacity(cell.len()), true);
-    for c in cell.chars() {
-        if is_start && matches!(c, '=' | '+' | '-' | '@' | '＝' | '＋' | '－' | '＠' | '\t' | '\r')
-        {
-            text.push('\'');
-        }
-        is_start = matches!(c, ';' | '\t' | '\r' | '\n') || (is_start && matches!(c, ' ' | '"'));
-        text.push(c);
-    }
-    text
 }

@@ -1,9 +1,9 @@
 //! Streams access reports as CSV, one page at a time.
 
-use api_files::audit_export::as_text;
 use api_ops::OpError;
 use api_ops::access_reports::RowPages;
 use api_ops::meta::query::access_report::{ItemRow, UserRow};
+use api_tables::{LineEnd, encode_rows};
 use api_types::v1::access::{AccessDetails, ItemAccessEntry, UserAccessEntry};
 use api_types::v1::permissions::PermissionName;
 use axum::body::Body;
@@ -63,13 +63,9 @@ fn respond<Row: Send + 'static>(
     // The byte order mark makes spreadsheets read the file as UTF-8.
     let first = format!("\u{feff}{columns},{ACCESS_COLUMNS}\r\n");
     let encoded = pages.map_ok(move |rows| {
-        let mut writer =
-            csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
-        for (cells, access) in rows.into_iter().map(split) {
-            let cells = cells.into_iter().chain(access_cells(&access));
-            writer.write_record(cells.map(|cell| as_text(&cell))).expect("memory can be written");
-        }
-        writer.into_inner().expect("memory can be written")
+        let rows = rows.into_iter().map(split);
+        let rows = rows.map(|(cells, access)| cells.into_iter().chain(access_cells(&access)));
+        encode_rows(rows, LineEnd::CrLf)
     });
     let body = stream::iter([Ok::<_, OpError>(first.into_bytes())]).chain(encoded);
     let headers = [

@@ -2,12 +2,12 @@
 //!
 //! The hashes are computed from the bytes that are sent, not copied from the metadata.
 
-use api_files::audit_export::as_text;
 use api_ops::OpError;
 use api_ops::compliance::{ExportPart, ExportParts};
 use api_ops::files::{Archive, ArchiveEntry, ArchivePart};
 use api_ops::meta::query::comment::records::HeldText;
 use api_ops::meta::query::compliance::export::{HeldAttributes, HeldFile, HeldVersion};
+use api_tables::{LineEnd, encode_rows};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use node_base::{Sha256Hasher, Timestamp};
 use serde_json::{Value, json};
@@ -112,10 +112,7 @@ impl Manifest {
             time(version.row.superseded_at),
             file.is_trashed.to_string(),
         ];
-        let mut writer =
-            csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(&mut self.csv);
-        writer.write_record(cells.map(|cell| as_text(&cell))).expect("memory can be written");
-        writer.flush().expect("memory can be written");
+        self.csv.extend(encode_rows([cells], LineEnd::CrLf));
     }
 
     fn finish(mut self, now: Timestamp) -> Vec<ArchivePart> {

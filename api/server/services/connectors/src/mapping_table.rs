@@ -1,12 +1,14 @@
-//! Reads and writes a connector's table of identity mappings, also as CSV from a spreadsheet.
+//! Reads and writes a connector's table of identity mappings, also as a spreadsheet saves it.
 
 use std::collections::BTreeMap;
-use std::io::{Read, Take};
 
 use api_ops::meta::command::connector::MAPPINGS_MAX;
 use api_ops::meta::table::connector::{IdentityMapping, MappingTarget};
 use api_ops::meta::table::people::Principal;
-use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use api_tables::{
+    BYTE_ORDER_MARK, HeaderRule, LineEnd, Row, Table, encode_rows, unescape_formulas,
+};
+use unicode_normalization::UnicodeNormalization;
 
 use crate::identity::{Directory, folded};
 
@@ -14,12 +16,7 @@ const SOURCE_HEADERS: [&str; 9] =
     ["source", "sid", "account", "principal", "external", "from", "quelle", "konto", "von"];
 const TARGET_HEADERS: [&str; 10] =
     ["target", "ziel", "scaidrive", "email", "user", "group", "to", "benutzer", "gruppe", "nach"];
-/// The first characters of a cell that a spreadsheet would run as a formula.
-const FORMULA_STARTS: [char; 4] = ['=', '+', '-', '@'];
-/// Enough for the 16,384 columns of a spreadsheet.
-const ROW_BYTES_MAX: u64 = 64 << 10;
-/// The last row that can be the header.
-const HEADER_ROW_MAX: usize = 20;
+const HEADER: HeaderRule = HeaderRule { score: score_header, example: "source,target" };
 /// The most invalid rows that one error message names.
 const PROBLEMS_SHOWN: usize = 10;
 
@@ -33,80 +30,25 @@ pub struct MappingRow {
     pub target: String,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MappingFile {
+    pub rows: Vec<MappingRow>,
+    /// The name of the encoding, if it is a guess.
+    pub assumed_encoding: Option<&'static str>,
+}
+
 /// Parses a table with a header row. Rows without a target are skipped, so that a downloaded table
 /// can be filled in partly. A table without any target is refused: it would remove all mappings.
 ///
 /// # Errors
 /// A message for the administrator.
-pub fn parse_csv(bytes: &[u8]) -> Result<Vec<MappingRow>, String> {
-    if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xD0\xCF\x11\xE0") {
-        return Err("this is a workbook; save it as CSV".to_owned());
-    }
-    let encoding = match Encoding::for_bom(bytes) {
-        Some((encoding, _)) => encoding,
-        None if std::str::from_utf8(bytes).is_ok() => UTF_8,
-        None => WINDOWS_1252,
-    };
-    let text = encoding.decode_with_bom_removal(bytes).0.replace("\r\n", "\n").replace('\r', "\n");
-    for delimiter in *b",;\t|" {
-        let mut reader = RowReader::new(&text, delimiter);
-        // Titles and `sep=;` may precede the header row.
-        for _ in 0..HEADER_ROW_MAX {
-            if let Some(columns) = reader.read()?.and_then(|(_, record)| columns(&record)) {
-                return rows(reader, delimiter, columns);
-            }
-        }
-    }
-    Err("the table needs a header row with source and target".to_owned())
-}
-
-/// Reads rows of a limited length. A cell takes many times its length in memory.
-struct RowReader<'a> {
-    text: &'a [u8],
-    reader: csv::Reader<Take<&'a [u8]>>,
-}
-
-impl<'a> RowReader<'a> {
-    fn new(text: &'a str, delimiter: u8) -> Self {
-        let (text, mut builder) = (text.as_bytes(), csv::ReaderBuilder::new());
-        builder.delimiter(delimiter).has_headers(false).flexible(true);
-        Self { text, reader: builder.from_reader(text.take(0)) }
-    }
-
-    /// Returns the next row and its number.
-    fn read(&mut self) -> Result<Option<(u64, csv::StringRecord)>, String> {
-        // The reader's position is before any empty lines that precede the row.
-        let start = self.reader.position().clone();
-        let rest = self.text.get(start.byte() as usize..).unwrap_or_default();
-        let empty_lines = rest.iter().take_while(|byte| **byte == b'\n').count() as u64;
-        let (number, limit) = (start.line() + empty_lines, empty_lines + ROW_BYTES_MAX);
-        self.reader.get_mut().set_limit(limit + 1);
-        let mut record = csv::StringRecord::new();
-        let result = self.reader.read_record(&mut record);
-        match result.ok().filter(|_| self.reader.position().byte() - start.byte() <= limit) {
-            Some(is_row) => Ok(is_row.then_some((number, record))),
-            None => Err(format!(
-                "row {number} is longer than {ROW_BYTES_MAX} bytes, or a quotation mark in it is \
-                 not closed"
-            )),
-        }
-    }
-}
-
-fn rows(
-    mut reader: RowReader<'_>,
-    delimiter: u8,
-    (source, target): (usize, usize),
-) -> Result<Vec<MappingRow>, String> {
+pub fn parse(bytes: &[u8]) -> Result<MappingFile, String> {
+    let table = Table::read(bytes, None, HEADER).map_err(|error| error.to_string())?;
+    let columns = find_columns(table.headings()).expect("a header has both columns");
     let mut rows = Vec::new();
-    while let Some((number, record)) = reader.read()? {
-        if record.iter().any(|cell| cell.contains('\n') && cell.contains(char::from(delimiter)))
-            && record.len() <= source.max(target) + 1
-        {
-            return Err(format!("row {number}: a quotation mark is not closed"));
-        }
-        let cell = |column| unescaped(record.get(column).unwrap_or_default().trim()).to_owned();
-        let row = MappingRow { number, source: cell(source), target: cell(target) };
+    for row in table.rows() {
+        let row = row.map_err(|error| error.to_string())?;
+        let row = read_row(&row, columns).map_err(|cause| format!("row {}: {cause}", row.line))?;
         if !row.target.is_empty() {
             rows.push(row);
         }
@@ -119,15 +61,36 @@ fn rows(
                        remove all mappings";
         return Err(message.to_owned());
     }
-    Ok(rows)
+    Ok(MappingFile { rows, assumed_encoding: table.assumed_encoding })
 }
 
-/// Finds the two columns in a header row: by exact name, or else by the first word.
-fn columns(record: &csv::StringRecord) -> Option<(usize, usize)> {
-    let names: Vec<String> = record
-        .iter()
-        .map(|cell| folded(cell).trim_matches('"').replace("e-mail", "email"))
-        .collect();
+fn read_row(row: &Row, columns: [usize; 2]) -> Result<MappingRow, String> {
+    if let Some(error) = row.quote_error {
+        return Err(error.to_string());
+    }
+    let [source, target] = columns.map(|column| {
+        let cell = row.cells.get(column).map_or("", String::as_str);
+        unescape_formulas(cell).replace('\u{a0}', " ").nfc().collect::<String>()
+    });
+    // Such a source would match no account, without a sign of the cause.
+    if source.contains(|sign: char| sign.is_control() || sign == char::REPLACEMENT_CHARACTER) {
+        let cause =
+            "the source has a line break, or a damaged or invisible character; type it again";
+        return Err(cause.to_owned());
+    }
+    Ok(MappingRow { number: row.line, source, target })
+}
+
+/// Prefers exact names, because a title can start with the same words.
+fn score_header(cells: &[String]) -> usize {
+    let is_exact = |column: &&usize| !cells[**column].contains(' ');
+    find_columns(cells).map_or(0, |columns| 1 + columns.iter().filter(is_exact).count())
+}
+
+/// Finds the source and the target in a header row: by exact name, or else by the first word.
+fn find_columns(cells: &[String]) -> Option<[usize; 2]> {
+    let names: Vec<String> =
+        cells.iter().map(|cell| folded(cell).replace("e-mail", "email")).collect();
     let find = |headers: &[&str]| {
         let starts_with = |name: &String, header: &str| {
             name.split([' ', '_', '-']).next() == Some(header)
@@ -138,32 +101,13 @@ fn columns(record: &csv::StringRecord) -> Option<(usize, usize)> {
             exact.or_else(|| names.iter().position(|name| starts_with(name, header)))
         })
     };
-    find(&SOURCE_HEADERS).zip(find(&TARGET_HEADERS))
+    Some([find(&SOURCE_HEADERS)?, find(&TARGET_HEADERS)?])
 }
 
-fn unescaped(cell: &str) -> &str {
-    cell.strip_prefix('\'').filter(|rest| needs_escape(rest)).unwrap_or(cell)
-}
-
-fn needs_escape(cell: &str) -> bool {
-    cell.trim_start_matches('\'').starts_with(FORMULA_STARTS)
-}
-
-/// Writes the columns `source`, `target` and `name`, in UTF-8 with the BOM that Excel needs.
-pub fn write_csv(rows: &[[&str; 3]]) -> String {
-    let mut text = "\u{feff}source,target,name\r\n".to_owned();
-    for row in rows {
-        let cells = row.map(|cell| {
-            let cell = if needs_escape(cell) { format!("'{cell}") } else { cell.to_owned() };
-            match cell.contains([',', '"', '\n', '\r']) {
-                true => format!("\"{}\"", cell.replace('"', "\"\"")),
-                false => cell,
-            }
-        });
-        text += &cells.join(",");
-        text += "\r\n";
-    }
-    text
+/// Writes the columns `source`, `target` and `name`.
+pub fn write_csv(rows: &[[&str; 3]]) -> Vec<u8> {
+    let rows = std::iter::once(&["source", "target", "name"]).chain(rows);
+    [BYTE_ORDER_MARK.as_bytes(), &encode_rows(rows, LineEnd::CrLf)].concat()
 }
 
 /// Looks up the targets. A repeated row is dropped.
@@ -228,11 +172,11 @@ mod tests {
     use proptest::collection::vec;
     use proptest::prelude::{prop_assert_eq, proptest};
 
-    use super::{parse_csv, resolve, write_csv};
+    use super::{parse, resolve, write_csv};
     use crate::identity::tests::directory;
 
     fn pairs(bytes: &[u8]) -> Vec<(String, String)> {
-        parse_csv(bytes).unwrap().into_iter().map(|row| (row.source, row.target)).collect()
+        parse(bytes).unwrap().rows.into_iter().map(|row| (row.source, row.target)).collect()
     }
 
     #[test]
@@ -255,6 +199,9 @@ mod tests {
         ];
         let expected = pairs(plain.as_bytes());
         assert_eq!(expected[1], ("S-1-5".to_owned(), "Büro, Nord".to_owned()));
+        assert_eq!(parse(variants[1]).unwrap().assumed_encoding, None);
+        assert_eq!(parse(variants[2]).unwrap().assumed_encoding, Some("windows-1252"));
+        assert_eq!(pairs(format!("Source to target, user list\n{plain}").as_bytes()), expected);
         for variant in variants {
             assert_eq!(pairs(variant), expected, "{}", String::from_utf8_lossy(variant));
         }
@@ -263,7 +210,7 @@ mod tests {
     #[test]
     fn errors_name_their_rows() {
         let error = |text: &str| {
-            parse_csv(text.as_bytes()).and_then(|rows| resolve(&rows, &directory())).unwrap_err()
+            parse(text.as_bytes()).and_then(|file| resolve(&file.rows, &directory())).unwrap_err()
         };
         assert!(error("").contains("header row") && error("a,ann@example.org").contains("header"));
         assert!(error("source,target\n\na,who@example.org").starts_with("row 3: 'who@"));
@@ -271,6 +218,7 @@ mod tests {
         assert!(error("source,target\na,Slaes").contains("a group's name"));
         assert!(error("source,target\na,nobody\nA,everyone").starts_with("row 3: row 2 maps"));
         assert!(error("source,target\n\"a,nobody\nb,nobody\n").contains("not closed"));
+        assert!(error("source,target\n\"a,x\nb\",everyone").contains("a line break"));
         assert!(error("source,target\n,nobody").contains("source is empty"));
         for empty in ["source,target", "Source;Target\r\n;\r\n", "source,target\nS-1-5,\n"] {
             assert!(error(empty).starts_with("no row has a target"), "{empty}");
@@ -281,8 +229,8 @@ mod tests {
     fn the_length_limit_applies_to_each_row() {
         for (head, row) in [("", "row 1 "), ("source,target\n\n", "row 3 ")] {
             for cell in [",", "\"\n\",", "ü"] {
-                let text = head.to_owned() + &cell.repeat(100_000);
-                let error = parse_csv(text.as_bytes()).unwrap_err();
+                let text = head.to_owned() + &cell.repeat(300_000);
+                let error = parse(text.as_bytes()).unwrap_err();
                 assert!(error.starts_with(row) && error.contains("longer than"), "{error}");
             }
         }
@@ -293,8 +241,8 @@ mod tests {
     proptest! {
         #[test]
         fn any_bytes_give_rows_or_an_error(bytes: Vec<u8>) {
-            let _ = parse_csv(&bytes);
-            let _ = parse_csv(&[b"source;target\n", bytes.as_slice()].concat());
+            let _ = parse(&bytes);
+            let _ = parse(&[b"source;target\n", bytes.as_slice()].concat());
         }
 
         #[test]
@@ -303,8 +251,7 @@ mod tests {
         ) {
             let cells: Vec<[&str; 3]> =
                 rows.iter().map(|(a, b)| [a.as_str(), b.as_str(), ""]).collect();
-            let text = write_csv(&cells);
-            prop_assert_eq!(pairs(text.as_bytes()), rows);
+            prop_assert_eq!(pairs(&write_csv(&cells)), rows);
         }
     }
 }

@@ -77,6 +77,12 @@ async fn run(
     for heading in &map.ignored_columns {
         cli.output.message(&format!("warning: the map's column '{heading}' is ignored"));
     }
+    if let Some(encoding) = map.assumed_encoding {
+        cli.output.message(&format!(
+            "warning: the map is not Unicode, so its encoding was guessed: {encoding}; if a name \
+             is wrong, save the map as UTF-8"
+        ));
+    }
     let (now, shown) = (Time(cli.world.wall()), output.display().to_string());
     let options = ExportOptions { map, output, source_id, allows_deletions: allow_deletions, now };
     let summary = cli.world.blocking(move || export(options)).await?;

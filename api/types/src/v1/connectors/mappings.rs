@@ -34,6 +34,10 @@ pub struct IdentityMappings {
     pub mappings: Vec<IdentityMapping>,
     /// From the last run or dry run that read all permissions, risks first.
     pub principals: Vec<SourcePrincipal>,
+    /// After the upload of a file that is not Unicode: the encoding that was guessed. If a name is
+    /// wrong, save the file as UTF-8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assumed_encoding: Option<String>,
 }
 
 /// A new mapping table.

@@ -136,7 +136,7 @@ async fn create_guest_sign_in_link(
     }))
 }
 
-/// Import users and groups from CSV
+/// Import users and groups from a table
 ///
 /// The file has a header line with `email`, and optionally `name`, `groups` and `admin_role`; up to
 /// 20,000 rows and 16 MiB. Exports of Google Workspace and Microsoft 365 work unchanged. Rows that
@@ -144,7 +144,7 @@ async fn create_guest_sign_in_link(
 /// request is safe to repeat. Welcome links and administrators also require `files:write`.
 #[route(post, path = "/admin/user-imports", tag = "people",
     params(UserImportQuery, ImportEncodingQuery),
-    request_body(content_type = "application/octet-stream", description = "The CSV file."),
+    request_body(content_type = "application/octet-stream", description = "A CSV file or an `.xlsx` workbook."),
     responses((status = 200, description = "The result of each row.", body = UserImportReport)))]
 async fn import_users(
     State(state): State<ApiState>,

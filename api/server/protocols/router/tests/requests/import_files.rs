@@ -31,8 +31,8 @@ fn exports_of_other_programs_are_read() {
         (b"email,group,groups\na@x.org,-,N/A; #N/A; (none); NA; C#", "2 a@x.org||NA+C#"),
         (b"email,groups\na@x.org,\"E=mc2, Level=2\"", "2 a@x.org||E=mc2+Level=2"),
         (
-            b"email,name,groups\rj@x.org,J\x9frgen,B\x9fro\rg@x.org,Jos\x8e Garc\x92a,",
-            "2 j@x.org|Jürgen|Büro\n3 g@x.org|José García|",
+            b"email, name, groups\rj@x.org, \"Mu\xcc\x88ller, Jo\", \"A, B\"",
+            "2 j@x.org|M\u{fc}ller, Jo|A+B",
         ),
         (b"email,name,note\na@x.org,Ann,Lu\x92s", "2 a@x.org|Ann|"),
         (b"email,groups\na@x.org,\"Sales, EMEA; Legal\"", "2 a@x.org||Sales, EMEA+Legal"),
@@ -76,13 +76,13 @@ fn what_is_unclear_is_reported_with_its_line() {
     let wide_row = format!("email\na@x.org\n\n{}\nb@x.org", ",".repeat(300_000));
     let open_quote = format!("email\n\"{}", "\u{4e2d}".repeat(100_000));
     let cases: &[(&[u8], &str)] = &[
-        (b"", "The file has no header line"),
-        (b"a@x.org,Ann\nb@x.org,Bo", "The file has no header line"),
+        (b"", "Nothing was imported: the file has no header row"),
+        (b"a@x.org,Ann\nb@x.org,Bo", "Nothing was imported: the file has no header row"),
         (b"email,name\n\n", "The file has no rows below its header on line 1"),
-        (b"PK\x03\x04email", "The file is not text"),
-        (wide_header.as_bytes(), "The header on line 1 has an unclosed quotation mark or more"),
-        (wide_row.as_bytes(), "The row on line 4 has an unclosed quotation mark or more"),
-        (open_quote.as_bytes(), "The row on line 2 has an unclosed quotation mark or more"),
+        (b"PK\x03\x04email", "Nothing was imported: the file is no readable Excel workbook"),
+        (wide_header.as_bytes(), "Nothing was imported: row 1 is longer than"),
+        (wide_row.as_bytes(), "Nothing was imported: row 4 is longer than"),
+        (open_quote.as_bytes(), "Nothing was imported: row 2 is longer than"),
         (long.as_bytes(), "The file has more than 20000 rows"),
         (b"email,name\n\n\nann,Ann", "4 invalid: \"ann\" is not an e-mail address"),
         (b"email\na@x.org b@x.org", "2 invalid: \"a@x.org b@x.org\" is not an e-mail address"),
@@ -93,7 +93,7 @@ fn what_is_unclear_is_reported_with_its_line() {
         (b"email\nb5@example", "2 invalid: \"b5@example\" lacks the end of its domain"),
         (b"email,mail\na@x.org,b@x.org", "2 invalid: two columns of one kind"),
         (b"email,admin_role\na@x.org,super_admin", "2 invalid: admin_role is \"super_admin\""),
-        (b"email,name\na@x.org,Lu\x92s", "2 invalid: \"Lu\u{2019}s\" may be misread"),
+        (b"email,name\na@x.org,Ann\x1b[0m", "2 invalid: \"Ann\\u{1b}[0m\" has a damaged"),
         (
             b"email,groups\na@x.org,\"CN=Sales,OU=Groups,DC=x,DC=org\"",
             "2 invalid: \"CN=Sales,OU=Groups,DC=x,DC=org\" is a directory's distinguished name",
@@ -117,7 +117,7 @@ fn a_guessed_encoding_is_reported_and_a_named_one_is_used() {
         ("MUÑOZ".as_bytes(), Some("windows-1250"), "MUÑOZ", None),
         (b"M\xfcller", None, "Müller", Some("windows-1252")),
         (b"M\xfcller", Some("utf-8"), "Müller", Some("windows-1252")),
-        (b"M\x9fller", None, "Müller", Some("macintosh")),
+        (b"M\x9fller", Some("macintosh"), "Müller", None),
         (b"MU\xd1OZ", Some("CP1252"), "MUÑOZ", None),
         (b"MU\xd1OZ", Some("windows-1250"), "MUŃOZ", None),
         (b"Lu\x92s", Some("macintosh"), "Luís", None),

@@ -13,7 +13,6 @@ mod cluster;
 mod comments;
 mod connections;
 mod costs;
-mod csv_cells;
 mod downloads;
 mod etags;
 mod expiry;

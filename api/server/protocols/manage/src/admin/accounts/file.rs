@@ -1,21 +1,18 @@
-//! Reads a CSV file of users and groups, as spreadsheets and other systems export it.
+//! Reads a table of users and groups, as spreadsheets and other systems export it.
 
 use std::collections::BTreeMap;
-use std::io::Read;
 
-use api_charset::{DecodedNames, Encoding};
+use api_charset::Encoding;
 use api_ops::meta::command::account::{ImportRow, ROW_GROUPS_MAX};
+use api_tables::{HeaderRule, Row, Table, TableError};
 use node_base::limits;
+use unicode_normalization::UnicodeNormalization;
 
 use super::columns::{Column, simplify, truth};
 
 /// The rows of one file.
 pub const ROWS_MAX: usize = 20_000;
-const COLUMNS_MAX: usize = 1_000;
-/// Reading stops here, because a cell takes many times its length in memory.
-const ROW_BYTES_MAX: usize = 256 << 10;
-/// The rows that may precede the header, such as a title or Excel's `sep=;`.
-const PREAMBLE_ROWS_MAX: usize = 20;
+const HEADER: HeaderRule = HeaderRule { score: score_header, example: "email,name,groups" };
 /// The characters of a value that a message repeats.
 const QUOTED_MAX: usize = 80;
 
@@ -43,27 +40,6 @@ pub enum RowContent {
     Invalid(String),
 }
 
-/// A row of the file that is not blank.
-struct Record {
-    line: u64,
-    cells: Vec<String>,
-    /// The last line that a quotation mark without its partner has drawn into the row.
-    runs_to: Option<u64>,
-    is_truncated: bool,
-}
-
-impl Record {
-    fn check_length(&self) -> Result<(), String> {
-        if !self.is_truncated {
-            return Ok(());
-        }
-        Err(format!(
-            "The row on line {} has an unclosed quotation mark or more than {ROW_BYTES_MAX} bytes.",
-            self.line
-        ))
-    }
-}
-
 fn named_encoding(label: &str) -> Result<&'static Encoding, String> {
     Encoding::for_label_no_replacement(label.as_bytes()).ok_or_else(|| {
         format!(
@@ -78,42 +54,16 @@ fn named_encoding(label: &str) -> Result<&'static Encoding, String> {
 /// not Unicode.
 pub fn parse(content: &[u8], encoding: Option<&str>) -> Result<UserFile, String> {
     let declared = encoding.map(named_encoding).transpose()?;
-    let is_workbook =
-        content.starts_with(b"PK\x03\x04") || content.starts_with(b"\xd0\xcf\x11\xe0");
-    let decoded = api_charset::decode_names(content, declared).filter(|_| !is_workbook);
-    let DecodedNames { text, assumed, is_ambiguous } =
-        decoded.ok_or("The file is not text. In your spreadsheet, save it as CSV.")?;
-    let text = text.trim_start_matches('\u{feff}').trim_end_matches(['\0', '\x1a']);
-    let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    // Of equally good separators, the last one wins.
-    let headers = [b'|', b'\t', b';', b','].into_iter().filter_map(|it| find_header(&text, it));
-    let header = headers.max_by_key(|(_, _, header)| {
-        header.cells.iter().filter_map(|cell| Column::of_heading(cell)).count()
-    });
-    let (separator, position, header) = header.ok_or(
-        "The file has no header line with a column for the e-mail address. Start it with a line \
-         such as: email,name,groups",
-    )?;
-    if header.cells.len() > COLUMNS_MAX || header.runs_to.is_some() {
-        return Err(format!(
-            "The header on line {} has an unclosed quotation mark or more than {COLUMNS_MAX} \
-             columns.",
-            header.line
-        ));
-    }
-    header.check_length()?;
+    let unreadable = |error: TableError| format!("Nothing was imported: {error}.");
+    let table = Table::read(content, declared, HEADER).map_err(unreadable)?;
+    let header = &table.header;
     let columns: Vec<_> = header.cells.iter().map(|cell| Column::of_heading(cell)).collect();
     let (mut rows, mut by_address) = (Vec::new(), BTreeMap::new());
-    for record in records(&text, separator).skip(position + 1) {
-        record.check_length()?;
-        // Joined exports repeat their header.
-        if record.cells == header.cells {
-            continue;
-        }
+    for record in table.rows() {
         if rows.len() == ROWS_MAX {
             return Err(format!("The file has more than {ROWS_MAX} rows. Import it in parts."));
         }
-        let row = Cells { columns: &columns, record: &record, is_ambiguous }.read();
+        let row = Cells { columns: &columns, record: &record.map_err(unreadable)? }.read();
         push(&mut rows, &mut by_address, row);
     }
     if rows.is_empty() {
@@ -122,79 +72,23 @@ pub fn parse(content: &[u8], encoding: Option<&str>) -> Result<UserFile, String>
     let ignored = header.cells.iter().zip(&columns);
     let ignored = ignored.filter(|(heading, column)| column.is_none() && !heading.is_empty());
     let ignored_columns = ignored.map(|(heading, _)| shorten(heading)).collect();
-    Ok(UserFile { assumed_encoding: assumed.map(Encoding::name), ignored_columns, rows })
+    Ok(UserFile { assumed_encoding: table.assumed_encoding, ignored_columns, rows })
 }
 
-/// Returns the separator, the header's position among the records, and the header.
-fn find_header(text: &str, separator: u8) -> Option<(u8, usize, Record)> {
-    let has_address = |record: &Record| record.cells.iter().any(|cell| cell.contains('@'));
-    let mut best: Option<(usize, usize, Record)> = None;
-    for (position, record) in records(text, separator).enumerate().take(PREAMBLE_ROWS_MAX + 1) {
-        let known = record.cells.iter().filter_map(|cell| Column::of_heading(cell));
-        let known: Vec<Column> = known.collect();
-        if has_address(&record) {
-            // A title may name its author, but below the header an address is data.
-            if best.is_some() {
-                break;
-            }
-        } else if known.iter().any(|column| column.is_key())
-            // A title can be a heading too, as "Groups" is.
-            && best.as_ref().is_none_or(|(most, ..)| known.len() > *most)
-        {
-            best = Some((known.len(), position, record));
-        }
-    }
-    best.map(|(_, position, record)| (separator, position, record))
-}
-
-fn records(text: &str, separator: u8) -> impl Iterator<Item = Record> {
-    let mut builder = csv::ReaderBuilder::new();
-    builder.delimiter(separator).has_headers(false).flexible(true);
-    let mut reader = builder.from_reader(text.as_bytes().take(0));
-    let (mut record, mut start, mut line) = (csv::ByteRecord::new(), 0_usize, 1_u64);
-    let all = std::iter::from_fn(move || {
-        let rest = text.get(start..)?;
-        let empty_lines = rest.len() - rest.trim_start_matches('\n').len();
-        let limit = empty_lines + ROW_BYTES_MAX;
-        reader.get_mut().set_limit(limit as u64 + 1);
-        // Text in memory has no read errors.
-        reader.read_byte_record(&mut record).ok().filter(|is_read| *is_read)?;
-        let end = usize::try_from(reader.position().byte()).ok()?;
-        let cells = record.iter().take(COLUMNS_MAX + 1);
-        let cells = cells.map(|cell| clean(&String::from_utf8_lossy(cell))).collect();
-        if end - start > limit {
-            // This is the last record, because the start of the next one is unknown.
-            start = usize::MAX;
-            let line = line + empty_lines as u64;
-            return Some(Record { line, cells, runs_to: None, is_truncated: true });
-        }
-        let raw = text.get(start..end)?;
-        let lines = |text: &str| text.matches('\n').count() as u64;
-        // The reader skips empty lines without counting them as a record.
-        let first = line + lines(raw) - lines(raw.trim_start_matches('\n'));
-        let last = first + lines(raw.trim_matches('\n'));
-        let runs_to = (last > first && raw.matches('"').count() % 2 == 1).then_some(last);
-        (start, line) = (end, line + lines(raw));
-        Some(Record { line: first, cells, runs_to, is_truncated: false })
-    });
-    all.filter(|record| record.is_truncated || record.cells.iter().any(|cell| !cell.is_empty()))
-}
-
-/// Removes invisible characters, and the quotes that follow a space or make Excel keep a text.
-fn clean(cell: &str) -> String {
-    let cell = cell.replace(['\u{200b}', '\u{200e}', '\u{200f}', '\u{feff}', '\u{ad}'], "");
-    let cell = cell.trim();
-    let inner = cell.strip_prefix("=\"").or(cell.strip_prefix('"'));
-    let inner = inner.and_then(|inner| inner.strip_suffix('"')).filter(|it| !it.contains('"'));
-    inner.unwrap_or(cell).trim().to_owned()
+/// Counts the known headings, because a title can be a heading too, as "Groups" is.
+fn score_header(cells: &[String]) -> usize {
+    let known: Vec<Column> = cells.iter().filter_map(|cell| Column::of_heading(cell)).collect();
+    let has_address = cells.iter().any(|cell| cell.contains('@'));
+    if known.iter().any(|column| column.is_key()) && !has_address { known.len() } else { 0 }
 }
 
 fn shorten(text: &str) -> String {
     one_line(text).chars().take(QUOTED_MAX).collect()
 }
 
+/// Also composes the accents that macOS stores as characters of their own.
 fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
+    text.split_whitespace().collect::<Vec<_>>().join(" ").nfc().collect()
 }
 
 /// Adds a row. A list of memberships has one row per group, so rows with one address are merged.
@@ -248,9 +142,7 @@ fn add_groups<'a>(groups: &mut Vec<String>, names: impl Iterator<Item = &'a str>
 /// A record with the meaning of its cells.
 struct Cells<'a> {
     columns: &'a [Option<Column>],
-    record: &'a Record,
-    /// Whether the file's encoding is in doubt.
-    is_ambiguous: bool,
+    record: &'a Row,
 }
 
 impl Cells<'_> {
@@ -321,14 +213,11 @@ impl Cells<'_> {
             return Err("the e-mail address is missing".to_owned());
         }
         for text in row.name.iter().chain(&row.email).chain(&row.groups) {
-            if text.contains(char::REPLACEMENT_CHARACTER) {
-                let text = shorten(text);
-                return Err(format!("\"{text}\" has a damaged character; save the file as UTF-8"));
-            }
-            if self.is_ambiguous && !text.is_ascii() {
+            if text.contains(|sign: char| sign == char::REPLACEMENT_CHARACTER || sign.is_control())
+            {
                 return Err(format!(
-                    "\"{}\" may be misread, because the file's encoding is unclear; save the file \
-                     as UTF-8, or name its encoding",
+                    "{:?} has a damaged or invisible character; save the file as UTF-8, or type \
+                     the value again",
                     shorten(text)
                 ));
             }
@@ -341,10 +230,8 @@ impl Cells<'_> {
     }
 
     fn check_shape(&self) -> Result<(), String> {
-        if let Some(last) = self.record.runs_to {
-            return Err(format!(
-                "a quotation mark is not closed, so the lines up to {last} were not read"
-            ));
+        if let Some(error) = self.record.quote_error {
+            return Err(error.to_string());
         }
         let mut surplus = self.record.cells.iter().skip(self.columns.len());
         match surplus.find(|cell| !cell.is_empty()) {

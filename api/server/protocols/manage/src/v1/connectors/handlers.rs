@@ -332,8 +332,8 @@ macro_rules! connector_handlers {
             operation_id = concat!("set_", $slug, "_identity_mappings"),
             summary = concat!(
                 "Replace the identity mappings of ", $article, " ", $name, " connector"),
-            description = "The body may also be `text/csv`, with a header row that has `source` \
-                and `target`. The next run\napplies the table.",
+            description = "The body may also be `text/csv` or an `.xlsx` workbook, with a header \
+                row that has\n`source` and `target`. The next run applies the table.",
             tag = "connectors",
             request_body = SetIdentityMappings,
             responses((status = 200, description = "The table.", body = IdentityMappings)))]

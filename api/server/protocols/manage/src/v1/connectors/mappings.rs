@@ -1,9 +1,9 @@
-//! Reads and replaces a connector's identity mappings, as JSON or CSV.
+//! Reads and replaces a connector's identity mappings, as JSON or as a table.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_connectors::MappingOverview;
-use api_connectors::mapping_table::{self, MappingRow};
+use api_connectors::mapping_table::{self, MappingFile, MappingRow};
 use api_http::body_limit::BodyLimit;
 use api_http::error::ApiError;
 use api_http::extract::{parse_json, read_body};
@@ -49,10 +49,14 @@ fn present(overview: MappingOverview) -> IdentityMappings {
         target: seen.target.map(text),
         denied_at: seen.denied_at,
     });
-    IdentityMappings { mappings: mappings.collect(), principals: principals.collect() }
+    IdentityMappings {
+        mappings: mappings.collect(),
+        principals: principals.collect(),
+        assumed_encoding: None,
+    }
 }
 
-fn csv(table: &IdentityMappings) -> String {
+fn csv(table: &IdentityMappings) -> Vec<u8> {
     let listed: BTreeSet<&str> = table.mappings.iter().map(|row| row.source.as_str()).collect();
     let mut rows: Vec<[&str; 3]> =
         table.mappings.iter().map(|row| [row.source.as_str(), row.target.as_str(), ""]).collect();
@@ -93,15 +97,20 @@ pub(super) async fn set(
     // Browsers and tools declare CSV files under many types.
     let declared = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let is_json = declared.is_some_and(|kind| kind.to_ascii_lowercase().contains("json"));
-    let rows: Vec<MappingRow> = if is_json || bytes.trim_ascii_start().starts_with(b"{") {
+    let file = if is_json || bytes.trim_ascii_start().starts_with(b"{") {
         let numbered = parse_json::<SetIdentityMappings>(&bytes)?.mappings.into_iter().zip(1..);
-        numbered
-            .map(|(row, number)| MappingRow { number, source: row.source, target: row.target })
-            .collect()
+        let rows = numbered.map(|(row, number)| MappingRow {
+            number,
+            source: row.source,
+            target: row.target,
+        });
+        MappingFile { rows: rows.collect(), assumed_encoding: None }
     } else {
-        let parsed = state.world.blocking(move || mapping_table::parse_csv(&bytes)).await;
+        let parsed = state.world.blocking(move || mapping_table::parse(&bytes)).await;
         parsed.map_err(|message| ApiError::invalid("body", &["mappings"], message))?
     };
-    state.connectors.set_mappings(call, kind, id, &rows).await?;
-    get(state, call, (kind, id), None).await
+    state.connectors.set_mappings(call, kind, id, &file.rows).await?;
+    let mut table = present(state.connectors.mappings(call, kind, id).await?);
+    table.assumed_encoding = file.assumed_encoding.map(str::to_owned);
+    Ok(Json(table).into_response())
 }

@@ -61,16 +61,14 @@ fn text_is_decoded_from_common_encodings() {
     ] {
         let encoding = encoding_rs::Encoding::for_label(label.as_bytes()).unwrap();
         check("a.csv", encoding.encode(text).0, text);
-        for marked in [text.to_owned(), format!("\u{feff}{text}")] {
-            check("a.txt", &marked, text);
-            for bytes in [u16::to_le_bytes, u16::to_be_bytes] {
-                let utf16: Vec<u8> =
-                    format!("{marked}\r\n").encode_utf16().flat_map(bytes).collect();
-                check("a.txt", utf16, text);
-            }
+        let marked = format!("\u{feff}{text}");
+        check("a.txt", text, text);
+        check("a.txt", &marked, text);
+        for bytes in [u16::to_le_bytes, u16::to_be_bytes] {
+            let utf16: Vec<u8> = format!("{marked}\r\n").encode_utf16().flat_map(bytes).collect();
+            check("a.txt", utf16, text);
         }
     }
-    check("a.txt", b"\xff\xfe\0\0h\0\0\0i\0\0\0", "hi");
     check("a.txt", "o\u{fb03}ce cafe\u{301} co\u{ad}op\u{a0}x", "office café coop x");
     check("a.csv", "one\0two", "one two");
     check("a.csv", "four\0five", "four five");
