@@ -2,7 +2,7 @@
 //!
 //! The cluster runs these backups itself. The commands only send requests to a running node.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use node_assembly::socket::{
@@ -263,27 +263,8 @@ fn schedule(args: &ScheduleArgs) -> Result<BackupSchedule, Failure> {
         (None, Some(old)) if args.s3 == S3Args::default() => old.target.clone(),
         (None, _) => return Err(Failure::new(Exit::Usage, "give the backup location with --to")),
     };
-    let key = match (&args.recovery_key_file, status.recovery_key_fingerprint) {
-        (Some(path), None) => {
-            key_file::check_outside_target(path, &target.location)?;
-            let key = key_file::create(path, &args.admin.data_dirs()?, key_file::RECOVERY)?;
-            note(&format!(
-                "The recovery key is in {}. Keep it away from this cluster and its backups: \
-                 without it, no backup can be restored.",
-                path.display()
-            ));
-            Some(key)
-        }
-        (Some(path), Some(_)) => Some(key_file::read(path).map_err(|failure| {
-            failure.hint("the cluster already has a recovery key; omit --recovery-key-file")
-        })?),
-        (None, None) => {
-            let message = "scheduled backups are encrypted, and this cluster has no recovery key";
-            return Err(Failure::new(Exit::Usage, message)
-                .hint("add --recovery-key-file FILE to create one"));
-        }
-        (None, Some(_)) => None,
-    };
+    let key_file = args.recovery_key_file.as_deref();
+    let key = recovery_key(&args.admin, &status, key_file, &target.location)?;
     Ok(BackupSchedule {
         target,
         interval_minutes: args.every.or_else(|| old?.interval_minutes),
@@ -295,8 +276,39 @@ fn schedule(args: &ScheduleArgs) -> Result<BackupSchedule, Failure> {
         bytes_per_second_max: args.rate.map_or_else(|| old?.bytes_per_second_max, |rate| rate.0),
         verification: args.verify.or_else(|| old?.verification),
         verification_days: args.verify_days.or_else(|| old?.verification_days),
-        recovery_key: key.map(|key| RecoveryKeyText(key.to_text())),
+        recovery_key: key,
     })
+}
+
+/// Returns the key in `file`. If the cluster has none yet, a missing file gets a new key.
+pub(crate) fn recovery_key(
+    admin: &AdminClient,
+    status: &BackupStatus,
+    file: Option<&Path>,
+    location: &str,
+) -> Result<Option<RecoveryKeyText>, Failure> {
+    let key = match (file, &status.recovery_key_fingerprint) {
+        (Some(path), None) => {
+            key_file::check_outside_target(path, location)?;
+            let key = key_file::create(path, &admin.data_dirs()?, key_file::RECOVERY)?;
+            note(&format!(
+                "The recovery key is in {}. Keep it away from this cluster and its backups: \
+                 without it, no backup can be restored.",
+                path.display()
+            ));
+            key
+        }
+        (Some(path), Some(_)) => key_file::read(path).map_err(|failure| {
+            failure.hint("the cluster already has a recovery key; omit --recovery-key-file")
+        })?,
+        (None, None) => {
+            let message = "backups are encrypted, and this cluster has no recovery key";
+            return Err(Failure::new(Exit::Usage, message)
+                .hint("add --recovery-key-file FILE to create one"));
+        }
+        (None, Some(_)) => return Ok(None),
+    };
+    Ok(Some(RecoveryKeyText(key.to_text())))
 }
 
 fn request_run(admin: &AdminClient, request: &StartBackupRun) -> Result<BackupRun, Failure> {

@@ -184,7 +184,8 @@ Example:
     #[command(after_help = "\
 Exit code 8 means that the backup lacks chunks that the cluster has lost.
 
-Example:
+Examples:
+  scaidrived backup --to /mnt/backup --recovery-key-file recovery.key --data-dir /srv/a
   scaidrived backup --to /mnt/backup --data-dir /srv/a")]
     Backup(crate::backup_schedule::BackupCommand),
     /// Restore a backup into an empty data directory, as the first node of a new cluster

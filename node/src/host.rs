@@ -1,58 +1,26 @@
 //! Metrics that only the binary can supply: the process's resource use and the last backup.
 
-use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use axum::Router;
-use axum::http::StatusCode;
-use axum::routing::on;
-use node_assembly::socket::endpoints;
 use node_assembly::{Node, ProcessStats};
-use node_world::{OpenMode, World};
+use node_world::World;
 
 use crate::input::read_text;
 
-/// The file in the data directory that holds the Unix time of the last complete backup. It counts
-/// only until the cluster stores that time through Raft, which older releases cannot do.
+/// The file in which releases up to 0.2.0 kept the Unix time of the last backup. It counts until
+/// the next backup.
 const LAST_BACKUP: &str = "last-backup";
 /// The unit of the CPU times in `/proc`: Linux fixes `USER_HZ` at 100.
 const TICKS_PER_SECOND: f64 = 100.0;
 
-/// Connects both sources to the node's metrics. Returns the private socket's route through which
-/// `scaidrived backup` reports success.
-pub(crate) fn attach(world: &World, node: &Node, data_dir: &Path) -> Router {
+/// Connects both sources to the node's metrics.
+pub(crate) fn attach(world: &World, node: &Node, data_dir: &Path) {
     let started = world.wall().millis() / 1_000;
     node.metrics().set_process_source(move || process_stats(started));
-    let (world, path) = (world.clone(), data_dir.join(LAST_BACKUP));
-    let gauge = node.metrics().last_backup_at.clone();
-    if let Some(seconds) = read_text(&path).ok().and_then(|text| text.trim().parse().ok()) {
-        gauge.set(seconds);
+    let text = read_text(&data_dir.join(LAST_BACKUP)).unwrap_or_default();
+    if let Ok(seconds) = text.trim().parse() {
+        node.metrics().last_backup_at.set(seconds);
     }
-    let ops = node.ops().clone();
-    let record = move || async move {
-        let now = world.wall();
-        if let Err(error) = ops.backup().record_backup(now).await {
-            tracing::warn!(%error, "cannot replicate the time of the last backup");
-            return Err(StatusCode::SERVICE_UNAVAILABLE);
-        }
-        let seconds = now.millis() / 1_000;
-        gauge.set(seconds);
-        let inner = world.clone();
-        let saved = world.blocking(move || save(&inner, path, seconds)).await;
-        saved.map(|()| "null").map_err(|error| {
-            tracing::warn!(%error, "cannot save the time of the last backup");
-            StatusCode::INTERNAL_SERVER_ERROR
-        })
-    };
-    let endpoint = endpoints::BACKUP_DONE;
-    Router::new().route(endpoint.path(), on(endpoint.method_filter(), record))
-}
-
-fn save(world: &World, path: PathBuf, seconds: i64) -> io::Result<()> {
-    let file = world.disk().open(&path, OpenMode::Create)?;
-    // A fixed width replaces the old value in one write.
-    file.write_at(format!("{seconds:20}\n").as_bytes(), 0)?;
-    file.sync_data()
 }
 
 /// Reads the process's figures from `/proc/self`; see proc_pid_stat(5) and proc_pid_status(5).

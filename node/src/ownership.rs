@@ -42,18 +42,6 @@ pub(crate) fn in_data_dirs(
     run().map_err(|failure| explain(failure, &settings.data_dirs, current_user()))
 }
 
-/// Runs a command that writes backups of the node in `data_dir` to `folder`.
-pub(crate) fn in_backup_dir(
-    folder: &Path,
-    data_dir: &Path,
-    run: impl FnOnce() -> Result<(), Failure>,
-) -> Result<(), Failure> {
-    // The first backup creates the lock file. Before that, the folder may be meant for the node.
-    let for_node = || owner_of(folder).filter(|owner| Some(*owner) == owner_of(data_dir));
-    refuse_root(folder, owner_of(&folder.join("lock")).or_else(for_node), current_user())?;
-    run().map_err(|failure| explain(failure, &[folder.to_owned()], current_user()))
-}
-
 fn refuse_root(folder: &Path, owner: Option<u32>, user: u32) -> Result<(), Failure> {
     let Some(owner) = owner.filter(|owner| user == ROOT && *owner != ROOT) else { return Ok(()) };
     let name = user_name(owner).unwrap_or_else(|| format!("'#{owner}'"));

@@ -288,7 +288,7 @@ async fn restore(
         RestoredEncryption::Dropped | RestoredEncryption::Off => "Encryption at rest is off.",
     })?;
     if !missing_credentials.is_empty() {
-        print_line("The backup lacks these credentials. Enter them again before you resume:")?;
+        print_line("No key opens these credentials. Enter them again before you resume:")?;
         missing_credentials.iter().try_for_each(|name| print_line(&format!("  {name}")))?;
     }
     print_line("This is node 1 of a new cluster. Other nodes can join once it runs.")?;
@@ -324,10 +324,7 @@ fn restore_failure(error: &RestoreError) -> Failure {
         RestoreError::NotEmpty { .. } | RestoreError::OtherRestore { .. } => {
             Failure::because("nothing was restored", error).exit(Exit::Conflict)
         }
-        RestoreError::TenantArchive
-        | RestoreError::NoKey
-        | RestoreError::Provider(_)
-        | RestoreError::KeyFile(_) => {
+        RestoreError::TenantArchive | RestoreError::NoKey | RestoreError::Provider(_) => {
             Failure::because("nothing was restored", error).exit(Exit::Usage)
         }
         error => Failure::because("the restore failed", error)

@@ -101,8 +101,8 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
     crate::mail::install(node.ops(), smtp, settings, &addresses.public_url).await;
     let data_dir = first_data_dir(settings);
     crate::mounts::remember(&data_dir);
-    let routes = node.socket_router().merge(crate::host::attach(&real.world, &node, &data_dir));
-    let private = (private_socket(&data_dir)?, routes);
+    crate::host::attach(&real.world, &node, &data_dir);
+    let private = (private_socket(&data_dir)?, node.socket_router());
     let ready = Ready {
         status: "ready",
         url: addresses.public_url,

@@ -9,10 +9,8 @@ use std::path::{Path, PathBuf};
 use std::pin::pin;
 
 use axum::Json;
-use axum::response::Response;
 use bytes::Bytes;
 use clap::Args;
-use futures_util::TryFutureExt;
 use http_body_util::{BodyExt, Full};
 use hyper::{Method, Request};
 use hyper_util::rt::TokioIo;
@@ -23,7 +21,6 @@ use node_assembly::socket::{
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use tokio::sync::mpsc::Sender;
 
 use crate::failure::{Exit, Failure};
 use crate::input::path_parser;
@@ -83,10 +80,6 @@ impl AdminClient {
     /// Returns the flag that makes a suggested command reach the same node.
     pub(crate) fn flags(&self) -> String {
         flag_for(&self.data_dir)
-    }
-
-    pub(crate) fn data_dir(&self) -> &Path {
-        &self.data_dir
     }
 
     /// Returns all data directories of the running node.
@@ -207,17 +200,6 @@ impl AdminClient {
     ) -> Result<(), Failure> {
         let sink = |bytes: Bytes| std::future::ready(sink(&bytes));
         exchange(&self.data_dir.join(SOCKET), encode(endpoint, request)?, sink).await
-    }
-
-    /// Passes a response into a channel, as fast as the receiver takes it.
-    pub(crate) async fn download(
-        &self,
-        endpoint: Endpoint<(), Response>,
-        sender: Sender<Bytes>,
-    ) -> Result<(), Failure> {
-        let closed = |_| Failure::new(Exit::Failed, "the download was cancelled");
-        let sink = |bytes| sender.send(bytes).map_err(closed);
-        exchange(&self.data_dir.join(SOCKET), encode(endpoint, &())?, sink).await
     }
 }
 

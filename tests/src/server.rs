@@ -51,6 +51,10 @@ pub struct Start {
     pub environment: Vec<(String, String)>,
 }
 
+fn recovery_key_of(backups: &str) -> String {
+    Path::new(backups).with_file_name("recovery.key").display().to_string()
+}
+
 impl Start {
     pub fn at(data_dir: &Path) -> Self {
         Self {
@@ -110,6 +114,11 @@ impl Start {
     /// Runs an offline command such as `init` or `join`, which may fail.
     pub fn form(&self, arguments: &[&str]) -> Ran {
         Ran::of(&mut self.subcommand(arguments))
+    }
+
+    /// Restores a directory that [`Server::back_up`] has written.
+    pub fn restore(&self, from: &str) -> Ran {
+        self.form(&["restore", "--from", from, "--recovery-key-file", &recovery_key_of(from)])
     }
 
     /// Starts the node, and waits until it is ready.
@@ -304,6 +313,16 @@ impl Server {
     pub fn try_command(&self, arguments: &[&str]) -> Ran {
         let mut command = Command::new(self.start.binaries.join("scaidrived"));
         Ran::of(command.args(arguments).arg("--data-dir").arg(self.data_dir()))
+    }
+
+    /// Backs up to a directory, and returns the file of the recovery key, which is beside it.
+    ///
+    /// # Panics
+    /// If it fails.
+    pub fn back_up(&self, to: &str) -> String {
+        let key = recovery_key_of(to);
+        self.command(&["backup", "--to", to, "--recovery-key-file", &key]);
+        key
     }
 
     pub fn status(&self) -> Value {

@@ -9,9 +9,16 @@ use tests::{Client, Ran, Server, Start, binary};
 use crate::cluster::{join, node, succeeded, three, wait};
 use crate::moving::integrations::Integrations;
 
+const KEY: &str = "--recovery-key-file";
+
+/// Returns the file of the recovery key, which is beside the directory of the backups.
+fn key_of(backups: &Path) -> String {
+    backups.with_file_name("recovery.key").display().to_string()
+}
+
 fn back_up(server: &Server, to: &Path) -> serde_json::Value {
-    let to = to.display().to_string();
-    let made = server.try_command(&["backup", "--to", &to, "--keep", "2", "--json"]);
+    let (key, to) = (key_of(to), to.display().to_string());
+    let made = server.try_command(&["backup", "--to", &to, KEY, &key, "--keep", "2", "--json"]);
     let document = succeeded(&made);
     // The first backup warns, because an empty folder may be an unmounted disk.
     assert_eq!(made.errors.contains("no backup in"), document["backup"] == 1, "{}", made.errors);
@@ -19,7 +26,7 @@ fn back_up(server: &Server, to: &Path) -> serde_json::Value {
 }
 
 fn restore(start: &Start, from: &Path) -> Ran {
-    start.form(&["restore", "--from", &from.display().to_string()])
+    start.restore(&from.display().to_string())
 }
 
 fn largest_pack(backups: &Path) -> PathBuf {
@@ -87,8 +94,6 @@ fn a_restored_cluster_has_every_byte_and_an_existing_client_deletes_nothing() {
     assert_eq!(again.code, Some(5), "the folder is taken: {}", again.errors);
     let restored = start.ready();
     let before = files(&work);
-    // The restored cluster has another signing key, and this client has no refresh token.
-    let ann = ann.with_token(restored.token("ann@example.com"));
     ann.json(&["sync", "work", "Team", "--once"]);
     let after = files(&work);
     assert!(before.iter().all(|file| after.contains(file)), "nothing is deleted or changed");
@@ -125,9 +130,9 @@ fn a_corrupt_or_missing_backup_is_rejected_with_a_message() {
     ann.json(&["put", "a.bin", "Team:/a.bin"]);
     let admin = server.token("admin@scaidrive.local");
     let integrations = Integrations::set_up(&server, &admin, ann.token());
+    back_up(&server, &backups);
     let foreign = server.try_command(&["backup", "--to", &home.path().display().to_string()]);
     assert_eq!(foreign.code, Some(5), "{}", foreign.errors);
-    back_up(&server, &backups);
 
     let none = restore(&node(home.path(), 6), &home.path().join("nothing"));
     assert!(none.code == Some(1) || none.code == Some(4), "{}", none.errors);
@@ -140,8 +145,8 @@ fn a_corrupt_or_missing_backup_is_rejected_with_a_message() {
     assert_eq!(refused.code, Some(1));
     assert!(refused.errors.contains("is corrupt: it was altered"), "{}", refused.errors);
     let lossy = node(home.path(), 8);
-    let from = backups.display().to_string();
-    let restored = lossy.form(&["restore", "--accept-loss", "--from", &from]);
+    let (from, key) = (backups.display().to_string(), key_of(&backups));
+    let restored = lossy.form(&["restore", "--accept-loss", "--from", &from, KEY, &key]);
     assert_eq!(restored.code, Some(8), "{}", restored.errors);
     assert!(restored.errors.contains("1 chunk missing"), "{}", restored.errors);
     assert!(restored.output.contains("a.bin"), "{}", restored.output);
@@ -158,7 +163,7 @@ fn a_corrupt_or_missing_backup_is_rejected_with_a_message() {
 
     bytes[1_000] ^= 1;
     fs::write(&pack, &bytes).expect("writable");
-    let verify = || node(home.path(), 9).form(&["restore", "--verify", "--from", &from]);
+    let verify = || node(home.path(), 9).form(&["restore", "--verify", "--from", &from, KEY, &key]);
     assert!(verify().errors.contains("--repair"));
     // This rate is 2^64 bytes per second.
     server.command(&["backup", "--to", &from, "--repair", "--rate", "17592186044416"]);
@@ -174,7 +179,7 @@ fn begin_backup(server: &Server, to: &Path) -> Child {
     };
     let before = written_at();
     let mut command = Command::new(binary("scaidrived"));
-    command.args(["backup", "--rate", "4", "--to"]).arg(to);
+    command.args(["backup", KEY, &key_of(to), "--rate", "4", "--to"]).arg(to);
     command.arg("--data-dir").arg(server.data_dir()).stdout(Stdio::null());
     let child = command.spawn().expect("the binary can be started");
     wait("some chunks are copied", || written_at() > before);
@@ -198,6 +203,9 @@ fn a_backup_completes_after_it_or_its_node_is_killed() {
     assert_eq!(rival.code, Some(6), "{rival:?}");
     child.kill().expect("it runs");
     child.wait().expect("it is ours");
+    let lock = fs::File::open(backups.join("lock")).expect("a file");
+    wait("the node has stopped the backup", || lock.try_lock().is_ok());
+    drop(lock);
     let none = restore(&node(home.path(), 7), &backups);
     assert_eq!(none.code, Some(4), "half a backup is none: {}", none.errors);
     let mut child = begin_backup(&server, &backups);
@@ -215,30 +223,30 @@ fn a_backup_completes_after_it_or_its_node_is_killed() {
 }
 
 #[test]
-fn verification_covers_every_backup_and_the_stored_key_survives_one_loss() {
+fn verification_covers_every_backup() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let (parent, offline) = (home.path().join("mount"), node(home.path(), 6));
     let backups = parent.join("site/daily");
-    let from = backups.display().to_string();
+    fs::create_dir_all(parent.join("site")).expect("writable");
+    let (from, key) = (backups.display().to_string(), key_of(&backups));
     let server = Start::at(&home.path().join("node")).ready();
     let ann = Client::new(&server, "ann@example.com");
     ann.json(&["share", "create", "Team"]);
     fs::write(ann.path("a.bin"), crate::random_bytes(300_000)).expect("writable");
     ann.json(&["put", "a.bin", "Team:/a.bin"]);
     back_up(&server, &backups);
-    let (key, pack) = (backups.join("backup.key"), largest_pack(&backups));
+    let pack = largest_pack(&backups);
     let first = crate::check::files(&backups.join("manifests")).remove(0);
-    fs::write(&key, "corrupt").expect("writable");
     assert_eq!(back_up(&server, &backups)["copied_chunks"], 0);
-    fs::remove_file(backups.join("keys/backup.key")).expect("a second copy");
 
     let verify = |code, flags: &[&str]| -> serde_json::Value {
-        let ran = offline.form(&[&["restore", "--verify", "--from", &from], flags].concat());
+        let ran =
+            offline.form(&[&["restore", "--verify", "--from", &from, KEY, &key], flags].concat());
         assert_eq!(ran.code, Some(code), "{ran:?}");
         serde_json::from_str(&ran.output).expect("JSON")
     };
     assert_eq!(verify(0, &[])["backups"][0]["backup"], 1);
-    let above = restore(&offline, &parent);
+    let above = offline.form(&["restore", "--from", &parent.display().to_string()]);
     assert!(above.code == Some(4) && above.errors.contains(&from), "{above:?}");
     let intact = fs::read(&pack).expect("readable");
     fs::remove_file(&pack).expect("a pack");
@@ -252,19 +260,10 @@ fn verification_covers_every_backup_and_the_stored_key_survives_one_loss() {
     assert!(report["backups"][0]["error"].is_string() && report["backup"] == 2, "{report}");
     verify(0, &["--backup", "2"]);
 
-    let recovery = home.path().join("recovery.key").display().to_string();
-    let schedule = server.try_command(&[
-        "backup",
-        "schedule",
-        "--to",
-        &from,
-        "--recovery-key-file",
-        &recovery,
-    ]);
-    assert!(schedule.errors.contains("holds unencrypted backups"), "{schedule:?}");
-    fs::remove_file(key).expect("it was written again");
+    // A schedule continues the directory, and `--keep` must then not prune it.
+    server.command(&["backup", "schedule", "--to", &from]);
     let refused = server.try_command(&["backup", "--to", &from]);
-    assert!(refused.code == Some(5) && refused.errors.contains("backup.key"), "{refused:?}");
+    assert!(refused.code == Some(5) && refused.errors.contains("scheduled"), "{refused:?}");
 }
 
 #[test]
@@ -288,7 +287,11 @@ fn nothing_is_written_where_a_drive_is_not_mounted() {
     fs::write(known.join("mount-points"), format!("{}\n", disk.display())).expect("a file");
     for (to, code) in [(disk.join("backups"), 5), (home.path().join("backups"), 0)] {
         let mut command = Command::new(binary("scaidrived"));
-        command.args(["backup", "--to"]).arg(&to).arg("--data-dir").arg(server.data_dir());
+        command
+            .args(["backup", KEY, &key_of(&to), "--to"])
+            .arg(&to)
+            .arg("--data-dir")
+            .arg(server.data_dir());
         let ran = Ran::of(command.env("XDG_STATE_HOME", home.path()));
         assert_eq!((ran.code, to.exists()), (Some(code), code == 0), "{}", ran.errors);
     }

@@ -207,7 +207,6 @@ fn no_text_or_hash_is_left_in_packs_index_or_backup() {
     wait("the index is on the drive", || leaks(&index, &hashes).contains("text in lz4"));
     let found = leaks(&packs, &hashes);
     assert!(found.contains("text in zstd") && found.contains("hash"), "{found:?}");
-    assert!(node.back_up("before").join("backup.key").exists());
 
     node.enable();
     node.wait_until_complete();

@@ -217,18 +217,19 @@ fn a_backup_directory_follows_the_cluster_through_encryption_and_rotation() {
             &[&["restore", "--from", text(&to), "--recovery-key-file", text(key)], more].concat(),
         )
     };
-    server.command(&backup);
+    assert_fails(&server.try_command(&backup), 2, "--recovery-key-file");
+    let initial_key = server.back_up(text(&to));
+    assert!(!contains(&to, b"SDKEY") && !contains(&to, marker) && !contains(&to, ANN.as_bytes()));
     server.command(&["encryption", "enable", "--recovery-key-file", text(&first_key)]);
     let second = server.try_command(&backup);
     assert_eq!(succeeded(&second)["backup"], 2);
-    assert!(second.errors.contains("1 unencrypted backup") && contains(&to, b"SDKEY"));
     let (plain, new) = (node(home, 2), node_with_key(home, 3, "new.key"));
     let listed = succeeded(&restore(&new, &first_key, &["--list"]))["backups"].clone();
-    assert!(listed[0]["key"].is_null() && listed[1]["key"].is_string(), "{listed}");
+    assert!(listed[0]["key"].is_string() && listed[1]["key"] != listed[0]["key"], "{listed}");
     assert_fails(&restore(&plain, &first_key, &[]), 2, "needs a key provider");
     assert_fails(&plain.form(&["restore", "--from", text(&to)]), 2, "--recovery-key-file");
-    let keyless = succeeded(&plain.form(&["restore", "--from", text(&to), "--backup", "1"]));
-    assert!(keyless["warnings"].to_string().contains("encryption at rest is off"), "{keyless}");
+    let early = succeeded(&restore(&plain, Path::new(&initial_key), &["--backup", "1"]));
+    assert!(early["warnings"].to_string().contains("encryption at rest is off"), "{early}");
     let continued = node_with_key(home, 4, "new.key");
     assert_eq!(succeeded(&restore(&continued, &first_key, &["--backup=1"]))["is_encrypted"], true);
     assert_serves_encrypted(&continued, &content);

@@ -90,7 +90,7 @@ fn a_restored_test_copy_serves_plain_http() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let path = |name: &str| home.path().join(name).display().to_string();
     let live = Start::at(&home.path().join("live")).without_search().ready();
-    live.command(&["backup", "--to", &path("backups")]);
+    live.back_up(&path("backups"));
     live.kill();
     fs::write(path("tls.crt"), OLD.cert).expect("writable");
     fs::write(path("tls.key"), OLD.key).expect("writable");
@@ -100,7 +100,7 @@ fn a_restored_test_copy_serves_plain_http() {
         fs::write(path("settings.toml"), settings).expect("writable");
         let mut start = crate::cluster::node(home.path(), number).without_search();
         start.flags.extend(["--config".to_owned(), path("settings.toml"), "--no-tls".to_owned()]);
-        crate::cluster::succeeded(&start.form(&["restore", "--from", &path("backups")]));
+        crate::cluster::succeeded(&start.restore(&path("backups")));
         let copy = start.ready();
         assert!(copy.url.starts_with("http://") && serves(&copy, &OLD), "{}", copy.url);
     }

@@ -100,7 +100,7 @@ fn no_command_reassures_after_two_of_three_drives_were_replaced() {
     start.environment.extend(settings.map(|(name, value)| (name.to_owned(), value.to_owned())));
     let (server, backup) = (start.ready(), home.path().join("backup").display().to_string());
     let mut ann = upload(&server);
-    server.command(&["backup", "--to", &backup]);
+    let key = server.back_up(&backup);
     server.stop();
     for drive in &start.data_dirs[1..] {
         fs::remove_dir_all(drive.join("chunks")).unwrap();
@@ -110,7 +110,10 @@ fn no_command_reassures_after_two_of_three_drives_were_replaced() {
     let list = server.try_command(&["lost-files"]);
     assert!(list.code == Some(8) || list.output.contains("/a.bin"), "{list:?}");
     wait("the repair is complete", || {
-        server.try_command(&["backup", "repair", "--from", &backup]).code == Some(0)
+        server
+            .try_command(&["backup", "repair", "--from", &backup, "--recovery-key-file", &key])
+            .code
+            == Some(0)
     });
     ann.follow(&server, ANN);
     assert_readable(&ann);
@@ -123,7 +126,7 @@ fn a_loss_is_logged_once_and_its_replaced_shard_fails_no_check() {
         let home = tempfile::tempdir().unwrap();
         let (data, backup) = (home.path().join("node"), home.path().join("backup"));
         let ((start, server, _), backup) = (single_node(&data), backup.display().to_string());
-        server.command(&["backup", "--to", &backup]);
+        let key = server.back_up(&backup);
         server.stop();
         let mut content = fs::read(first_pack(&data)).unwrap();
         content[offset] ^= 1;
@@ -132,7 +135,7 @@ fn a_loss_is_logged_once_and_its_replaced_shard_fails_no_check() {
         for _ in 0..8 {
             assert_eq!(server.try_command(&["scrub"]).code, Some(1));
         }
-        server.command(&["backup", "repair", "--from", &backup]);
+        server.command(&["backup", "repair", "--from", &backup, "--recovery-key-file", &key]);
         server.command(&["scrub"]);
         let log = server.stop_and_read_log();
         assert_eq!(log.matches("chunks are lost").count(), 1, "{log}");

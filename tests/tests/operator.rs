@@ -83,7 +83,7 @@ fn status_and_metrics_remember_the_last_backup() {
     assert!(metric(&server, "process_resident_memory_bytes") > 0.0);
     assert_eq!(metric(&server, "scaidrive_last_backup_timestamp_seconds"), 0.0);
 
-    server.command(&["backup", "--to", &home.path().join("backups").to_string_lossy()]);
+    server.back_up(&home.path().join("backups").to_string_lossy());
     let made = metric(&server, "scaidrive_last_backup_timestamp_seconds");
     assert!(made >= metric(&server, "process_start_time_seconds"));
     let server = server.kill().ready();

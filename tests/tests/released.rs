@@ -173,10 +173,12 @@ fn the_command_that_a_restore_prints_resumes_the_cluster() {
 
 #[test]
 fn a_released_backup_directory_is_continued_until_its_backups_expire() {
-    for release in RELEASES {
+    for release in releases_since("0.3.0") {
         let (home, _) = unpack(release);
-        let (to, offline) = (path(&home, "backups"), crate::cluster::node(home.path(), 9));
-        let server = Start::at(&home.path().join("data")).without_search().ready();
+        let [to, key] = ["encrypted/backups", "encrypted/recovery.key"].map(|it| path(&home, it));
+        let offline = crate::cluster::node(home.path(), 9);
+        let start = with_key(Start::at(&home.path().join("encrypted/data")), &home);
+        let server = start.without_search().ready();
         for (number, removed) in [(2, 0), (3, 1)] {
             let made =
                 succeeded(&server.try_command(&["backup", "--to", &to, "--keep=2", "--json"]));
@@ -184,14 +186,38 @@ fn a_released_backup_directory_is_continued_until_its_backups_expire() {
                 json!([made["backup"], made["kept"], made["removed"]]),
                 json!([number, 2, removed])
             );
-            let verified = succeeded(&offline.form(&["restore", "--verify", "--from", &to]));
-            assert_eq!(verified["backups"][0]["backup"], number - 1);
-        }
-        // Only releases up to 0.3.0 wrote packs.
-        if !releases_since("0.4.0").contains(&release) {
-            assert!(crate::check::files(&home.path().join("backups/packs")).is_empty());
+            let verify = ["restore", "--verify", "--from", &to, "--recovery-key-file", &key];
+            assert_eq!(succeeded(&offline.form(&verify))["backups"][0]["backup"], number - 1);
         }
     }
+}
+
+#[test]
+fn a_directory_of_unencrypted_backups_is_left_as_it_is() {
+    for release in ["0.3.0", "1.0.0"] {
+        let (home, _) = unpack(release);
+        let (to, key) = (path(&home, "backups"), path(&home, "recovery.key"));
+        let before = crate::check::files(Path::new(&to)).len();
+        let server = Start::at(&home.path().join("data")).without_search().ready();
+        for (command, code) in [(&["backup"][..], 5), (&["backup", "schedule"][..], 2)] {
+            let options = ["--to", &to, "--recovery-key-file", &key];
+            let ran = server.try_command(&[command, &options[..]].concat());
+            assert!(ran.code == Some(code) && ran.errors.contains("empty directory"), "{ran:?}");
+        }
+        assert_eq!(crate::check::files(Path::new(&to)).len(), before);
+    }
+}
+
+#[test]
+fn the_key_beside_a_released_backup_survives_one_loss() {
+    let (home, _) = unpack("1.0.0");
+    let (from, offline) = (path(&home, "backups"), crate::cluster::node(home.path(), 9));
+    let verify = || offline.form(&["restore", "--verify", "--from", &from]);
+    fs::write(path(&home, "backups/backup.key"), "corrupt").expect("writable");
+    succeeded(&verify());
+    fs::remove_file(path(&home, "backups/keys/backup.key")).expect("a second copy");
+    let refused = verify();
+    assert!(refused.code == Some(2) && refused.errors.contains("backup.key"), "{refused:?}");
 }
 
 #[test]

@@ -10,10 +10,9 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::crypto::KeyFingerprint;
-use node_base::{Duration, Profile, Sha256, Timestamp, sha256};
+use node_base::{Duration, Profile, Timestamp};
 use raft_schema::backup::{BackupChunk, invalidate_cursors};
 use raft_schema::command::connector::CONNECTOR_JOB;
-use raft_schema::stored_secrets::{omitted_digests, visit_link};
 use raft_schema::table::chunk::{
     BackupPins, Chunk, Chunks, LostChunks, PendingDeletions, ProfileCounts, UnreferencedChunks,
 };
@@ -23,15 +22,12 @@ use raft_schema::table::cluster::{
 use raft_schema::table::connector::ConnectorStates;
 use raft_schema::table::conversion::{Conversion, Conversions, Stage};
 use raft_schema::table::expiry::due;
-use raft_schema::table::job::{JobState, StagedRows};
+use raft_schema::table::job::JobState;
 use raft_schema::table::keys::{Encryption, Encryptions, RootKey, RootKeys, TenantKeys};
-use raft_schema::table::link::{LinkKeys, LinkSecrets, Links};
 use raft_schema::table::people::Tenants;
 use raft_schema::table::quota::{QuotaTarget, Usages};
-use raft_schema::table::range::{self, RowCursor};
 use raft_schema::table::restore::{
-    FormerLinkKeys, Integration, LastBackup, MergingConnectors, PausedIntegrations, Restores,
-    Rollbacks,
+    Integration, LastBackup, MergingConnectors, PausedIntegrations, Restores, Rollbacks,
 };
 use raft_schema::table::upload::{Writer as WriteId, Writers};
 use raft_schema::table::{self, clear};
@@ -91,55 +87,6 @@ pub fn enable_encryption(tables: &mut dyn Writer, root: &RootKey) -> Result<(), 
     table::put::<Encryptions>(tables, &(), &encryption)?;
     let finished = Conversion { started: 0, stage: Stage::Finished, reported: [].into(), lost: 0 };
     table::put::<Conversions>(tables, &(), &finished)
-}
-
-/// Gives new URLs to the links whose secrets a backup has left out. The earlier URLs keep working,
-/// because their digests are known. The same `seed` gives the same URLs.
-///
-/// # Errors
-/// If the store fails.
-pub fn renew_link_secrets(tables: &mut dyn Writer, seed: [u8; 32]) -> Result<(), TableError> {
-    let mut links = RowCursor::<Links>::new(&());
-    while let Some((key, mut link)) = links.next(tables)? {
-        let Some(digests) = omitted_digests(&link.secrets) else { continue };
-        let mut former = table::get::<FormerLinkKeys>(tables, &key)?.unwrap_or_default();
-        former.extend(digests);
-        table::put::<FormerLinkKeys>(tables, &key, &former)?;
-        link.secrets = derive_link_secrets(seed, digests[0]);
-        for digest in link.secrets.digests() {
-            table::put::<LinkKeys>(tables, &(digest,), &key)?;
-        }
-        table::put::<Links>(tables, &key, &link)?;
-    }
-    let renew = |secrets: &mut LinkSecrets| {
-        if let Some([digest, _]) = omitted_digests(secrets) {
-            *secrets = derive_link_secrets(seed, digest);
-        }
-    };
-    let mut staged = raft_schema::archive::range_of::<StagedRows>(&());
-    loop {
-        let rows = range::page(tables, &mut staged)?;
-        if rows.is_empty() {
-            return Ok(());
-        }
-        for mut row in rows {
-            let before = row.1.clone();
-            visit_link(&mut row, &renew)?;
-            if row.1 != before {
-                tables.put(&row.0, &row.1)?;
-            }
-        }
-    }
-}
-
-fn derive_link_secrets(seed: [u8; 32], former: Sha256) -> LinkSecrets {
-    const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
-    let derive = |purpose: u8| sha256(&[&seed[..], &former.0, &[purpose]].concat()).0;
-    let letters = |bytes: &[u8]| -> String {
-        bytes.iter().map(|byte| char::from(ALPHABET[usize::from(byte % 32)])).collect()
-    };
-    let (token, short_code) = (letters(&derive(0)), letters(&derive(1)[..16]));
-    LinkSecrets { token, short_code, signing_key: derive(2) }
 }
 
 /// Gives restored metadata its new cluster id, and drops the old cluster's state.

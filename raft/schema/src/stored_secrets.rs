@@ -1,26 +1,21 @@
-//! Finds the sealed secrets in stored rows. Tenant archives, backups and encryption at rest all
+//! Finds the sealed secrets in stored rows. Tenant archives, restores and encryption at rest all
 //! rely on this one list.
 
-use node_base::{Sha256, TenantId, Timestamp, UserId};
+use node_base::{TenantId, UserId};
 
 use crate::archive::{KeyRange, RawRow, page, range_of};
 use crate::backup_target::StoredTarget;
 use crate::command::backup::PARTIAL_RESTORE_JOB;
 use crate::command::partial_restore::RestoreSource;
 use crate::format::Format;
-use crate::secret::{self, KeySource, SealedSecret};
-use crate::table::account_code::AccountMail;
-use crate::table::audit::{Outcomes, SavedResponses};
+use crate::secret::{self, SealedSecret};
 use crate::table::backup::BackupSchedules;
 use crate::table::certificate::Sites;
-use crate::table::cluster::{Authorities, Clusters};
 use crate::table::connector::Connectors;
 use crate::table::directory_sync::Directories;
-use crate::table::identity::SigningKeys;
-use crate::table::job::{Job, Jobs, StagedRows};
+use crate::table::job::{Job, Jobs};
 use crate::table::keys::{RootKeys, WrappedRoot};
-use crate::table::link::{LinkSecrets, Links};
-use crate::table::mail::{MailContent, MailQueue, MailServers};
+use crate::table::mail::MailServers;
 use crate::table::second_factor::SecondFactors;
 use crate::table::sign_in::TenantSignIns;
 use crate::table::transfer::{Transfers, WrappedKey};
@@ -223,88 +218,4 @@ pub fn replace(
         }
     })?;
     if row.1 == value { Ok(()) } else { tables.put(row_key, &row.1) }
-}
-
-/// Removes from a row the credentials that the metadata alone would open. Second factors stay,
-/// unless [`remove_access_keys`] takes them too.
-pub fn remove_unprotected(raw: &mut RawRow) -> Result<(), TableError> {
-    visit(raw, &mut |owner, sealed| {
-        if sealed.key_source == KeySource::Cluster && owner.user.is_none() {
-            sealed.ciphertext.clear();
-        }
-    })
-}
-
-/// Stands for the cluster's random key in a backup that has left it out.
-pub const OMITTED_KEY: [u8; 32] = [0; 32];
-/// Precedes the digest that stands for a link's token or short code in such a backup.
-const DIGEST_PREFIX: &str = "sha256:";
-
-/// Removes from a row whatever opens the running cluster. Returns whether the row is still needed.
-/// A restore creates new keys, which needs feature level 7.
-pub fn remove_access_keys(raw: &mut RawRow) -> Result<bool, TableError> {
-    match table::kind_of(&raw.0) {
-        // A saved response can have a link's URL or a join token.
-        Some(SigningKeys::KIND | Authorities::KIND | Outcomes::KIND | SavedResponses::KIND) => {
-            return Ok(false);
-        }
-        Some(Clusters::KIND) => rewrite::<Clusters>(raw, |row| row.cursor_key = OMITTED_KEY)?,
-        Some(SecondFactors::KIND) => visit(raw, &mut |_, sealed| {
-            if sealed.key_source == KeySource::Cluster {
-                sealed.ciphertext.clear();
-            }
-        })?,
-        Some(MailQueue::KIND) => rewrite::<MailQueue>(raw, |row| {
-            if let Some(code) = code_in(&mut row.mail.content) {
-                code.clear();
-                // The message then counts as expired.
-                row.created_at = Timestamp::from_millis(0);
-            }
-        })?,
-        _ => visit_link(raw, &|secrets| {
-            let [token, short_code] = secrets.digests().map(|it| format!("{DIGEST_PREFIX}{it}"));
-            *secrets = LinkSecrets { token, short_code, signing_key: OMITTED_KEY };
-        })?,
-    }
-    Ok(true)
-}
-
-/// Returns the digests of a link's token and short code if a backup has left those out.
-pub fn omitted_digests(secrets: &LinkSecrets) -> Option<[Sha256; 2]> {
-    let digest = |text: &str| text.strip_prefix(DIGEST_PREFIX)?.parse().ok();
-    Some([digest(&secrets.token)?, digest(&secrets.short_code)?])
-}
-
-/// Changes the secrets in a link's row, also in one that a job has staged.
-pub fn visit_link(raw: &mut RawRow, change: &dyn Fn(&mut LinkSecrets)) -> Result<(), TableError> {
-    let Some(((_, key), Some(value))) = table::decode::<StagedRows>(&raw.0, &raw.1)? else {
-        return rewrite::<Links>(raw, |row| change(&mut row.secrets));
-    };
-    let mut staged = (key.0, value);
-    rewrite::<Links>(&mut staged, |row| change(&mut row.secrets))?;
-    rewrite::<StagedRows>(raw, |row| *row = Some(staged.1))
-}
-
-/// Changes a row if it belongs to this table.
-fn rewrite<T: Table>(raw: &mut RawRow, change: impl FnOnce(&mut T::Row)) -> Result<(), TableError> {
-    if let Some((_, mut row)) = table::decode::<T>(&raw.0, &raw.1)? {
-        change(&mut row);
-        let encoded = T::Format::encode(&row);
-        raw.1 = encoded.map_err(|source| TableError::Row { table: T::NAME, source })?.bytes;
-    }
-    Ok(())
-}
-
-/// Returns the secret with which the recipient of a message signs in.
-fn code_in(content: &mut MailContent) -> Option<&mut String> {
-    match content {
-        MailContent::LinkCode { code, .. }
-        | MailContent::Account(
-            AccountMail::Code { code, .. } | AccountMail::Welcome { key: code, .. },
-        ) => Some(code),
-        MailContent::Translated { content, .. } | MailContent::FromUser { content, .. } => {
-            code_in(content)
-        }
-        _ => None,
-    }
 }

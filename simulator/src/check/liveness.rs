@@ -30,7 +30,7 @@ const STATED_IN: &str = "ARCHITECTURE.md, Simulation";
 const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(120);
 const STORAGE_TIMEOUT: Duration = Duration::from_secs(300);
 /// How long an abandoned backup blocks garbage collection, plus the largest clock skew.
-const PIN_LIFETIME_MAX: Duration = Duration::from_secs(120 + 600);
+const PIN_LIFETIME_MAX: Duration = Duration::from_secs(180 + 600);
 /// A write lease, which protects uncommitted shards, of up to this many seconds is closed before
 /// the storage check times out.
 const SHORT_LEASE_SECONDS: u64 = 60;

@@ -4,8 +4,8 @@
 //! repaired.
 
 mod lost_file;
-mod operator;
-mod target;
+pub(super) mod operator;
+pub(super) mod target;
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -1,29 +1,37 @@
 //! A workload that backs up the cluster through the admin socket while other clients write. Each
 //! backup must restore into new directories and pass a deep consistency check.
-//!
-//! A *pin* (`/backup/hold`) keeps garbage collection from deleting chunks during the backup.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
+use api_types::v1::backups::BackupStatus;
 use bytes::Bytes;
-use node_assembly::backup::{self, BackupError, ClusterIdReader, DirectoryBackup, Report, Source};
+use node_assembly::backup::{self, Source};
+use node_assembly::socket::BackupEvent;
 use node_assembly::{Settings, check};
 use node_base::NodeId;
 use node_world::World;
-use raft_meta::backup::BackupChunk;
 use serde_json::{Value, json};
+use simulator_world::Chance;
 
 use super::accounts::sources::restored_keys;
+use super::backups::operator::{FIRST_KEY, key, key_with};
+use super::backups::target::SharedTarget;
 use super::run_state::Actor;
 use crate::cluster::{NEXT_LEVELS, key_file};
 
-const CHUNKS_PER_REQUEST: usize = 20;
-const PIN_SECONDS: u32 = 120;
-const FOLDER: &str = "/manual-backup";
+/// Where every node finds the directory, and where its files are on the clients' machine.
+const MOUNT_POINT: &str = "/manual-backup";
+const STORAGE: &str = "manual-backup";
+/// Failures that no fault of a node or of the network explains.
+const VIOLATIONS: [&str; 2] = ["was deleted during the backup", "fails its checksum"];
 
 /// With `may_lose_bytes`, a failed backup is not a violation.
 pub(crate) async fn run(actor: Actor, may_lose_bytes: bool) {
-    let mut count = 0;
+    let cluster = &actor.client.cluster;
+    let chance = Chance::new(actor.range(0, u64::MAX), "manual backups");
+    let directory = Arc::new(SharedTarget::new(cluster.machine(), chance));
+    cluster.sim().mount(Path::new(MOUNT_POINT), directory);
     loop {
         // Lets the data change between backups.
         for _ in 0..6 {
@@ -31,77 +39,48 @@ pub(crate) async fn run(actor: Actor, may_lose_bytes: bool) {
                 return;
             }
         }
-        let Some(result) = Box::pin(back_up(&actor)).await else { continue };
-        match result {
-            Ok(()) => {
-                count += 1;
-                let from = Source { folder: PathBuf::from(FOLDER), ..Source::default() };
-                if let Err(why) = Box::pin(restore(&actor, &count.to_string(), &from)).await {
-                    actor.shared.recorder.report_error(format!("backup {count}: {why}"));
-                }
+        let failure = match Box::pin(back_up(&actor)).await {
+            Some(BackupEvent::Stored(report)) if report.error.is_none() => {
+                let restored = Box::pin(restore_numbered(&actor, report.backup)).await;
+                restored.err().map(|why| format!("backup {}: {why}", report.backup))
             }
-            Err(_) if may_lose_bytes => {}
-            Err(why) => actor.shared.recorder.report_error(format!("backup {}: {why}", count + 1)),
+            Some(BackupEvent::Failed { message, .. }) if !may_lose_bytes => {
+                let is_violation = VIOLATIONS.iter().any(|text| message.contains(text));
+                is_violation.then(|| format!("a backup failed: {message}"))
+            }
+            _ => None,
+        };
+        if let Some(failure) = failure {
+            actor.shared.recorder.report_error(failure);
         }
     }
 }
 
-/// Returns `None` if the backup was interrupted. The next one reuses the copied chunks.
-async fn back_up(actor: &Actor) -> Option<Result<(), String>> {
+/// Returns the outcome, or `None` if the backup was interrupted. The next one reuses its chunks.
+async fn back_up(actor: &Actor) -> Option<BackupEvent> {
     let nodes = actor.client.cluster.nodes();
     let node = *actor.pick(&nodes)?;
-    let response =
-        admin_request(actor, node, "POST", "/backup/hold", json!({"seconds": PIN_SECONDS})).await?;
-    let pin = serde_json::from_slice::<Value>(&response).ok()?["hold"].as_u64()?;
-    let result = Box::pin(back_up_pinned(actor, node, pin)).await;
-    for node in nodes {
-        let end = json!({"hold": pin, "seconds": 0});
-        if admin_request(actor, node, "POST", "/backup/hold", end).await.is_some() {
-            break;
-        }
-    }
-    result
+    let status = admin_request(actor, node, "GET", "/backups", Value::Null).await?;
+    let status: BackupStatus = serde_json::from_slice(&status).ok()?;
+    let new_key = status.recovery_key_fingerprint.is_none().then(|| key(FIRST_KEY).to_text());
+    let request = json!({
+        "options": {"directory": MOUNT_POINT, "keep": 2, "verifies_all": false},
+        "recovery_key": new_key,
+    });
+    let lines = admin_request(actor, node, "POST", "/backup/run", request).await?;
+    let events = serde_json::Deserializer::from_slice(&lines).into_iter::<BackupEvent>();
+    events.map_while(Result::ok).find(|event| !matches!(event, BackupEvent::Progress { .. }))
 }
 
-async fn back_up_pinned(actor: &Actor, node: NodeId, pin: u64) -> Option<Result<(), String>> {
-    let tables = admin_request(actor, node, "GET", "/backup/tables", Value::Null).await?;
-    match Box::pin(write(actor, node, &tables)).await {
-        // Read errors may be temporary, so the next backup tries again.
-        Ok(report) => (report?.lost_chunks == 0).then_some(Ok(())),
-        Err(error) => {
-            // A clock jump may have expired the pin, which explains a deleted chunk.
-            let renew = json!({"hold": pin, "seconds": PIN_SECONDS});
-            admin_request(actor, node, "POST", "/backup/hold", renew).await?;
-            Some(Err(error.to_string()))
-        }
-    }
-}
-
-/// Returns `None` if the node stops responding.
-async fn write(actor: &Actor, node: NodeId, tables: &[u8]) -> Result<Option<Report>, BackupError> {
+/// Restores a backup with the recovery key that it was written with.
+async fn restore_numbered(actor: &Actor, number: u32) -> Result<(), String> {
     let world = actor.client.cluster.machine();
-    let cluster = ClusterIdReader::default().feed(tables)?.ok_or(BackupError::BadResponse)?;
-    let mut backup =
-        Box::pin(DirectoryBackup::begin(&world, Path::new(FOLDER), cluster, Vec::new())).await?;
-    backup.writer.add_table_bytes(Some(tables)).await?;
-    backup.writer.add_table_bytes(None).await?;
-    while let Some(wanted) = backup.writer.next_chunks().await? {
-        let mut chunks = Vec::new();
-        while let Some(&BackupChunk { tenant, .. }) = wanted.get(chunks.len()) {
-            let group = wanted[chunks.len()..].iter().take_while(|chunk| chunk.tenant == tenant);
-            let hashes: Vec<_> =
-                group.take(CHUNKS_PER_REQUEST).map(|chunk| chunk.hash.to_string()).collect();
-            let request = json!({"tenant": tenant.to_string(), "hashes": hashes});
-            let Some(response) =
-                admin_request(actor, node, "POST", "/backup/chunks", request).await
-            else {
-                return Ok(None);
-            };
-            chunks.extend(backup::parse_chunks(response)?);
-        }
-        backup.add_chunks(&wanted, chunks).await?;
-    }
-    Box::pin(backup.finish(2)).await.map(Some)
+    let mut from = Source { folder: STORAGE.into(), number: Some(number), ..Source::default() };
+    let entries = Box::pin(from.list(&world)).await.map_err(|error| error_chain(&error))?;
+    let entry = entries.iter().find(|entry| entry.number == number);
+    let fingerprint = entry.and_then(|entry| entry.key).ok_or("it is not listed")?;
+    from.recovery_key = Some(key_with(&fingerprint.to_string()));
+    Box::pin(restore(actor, &number.to_string(), &from)).await
 }
 
 /// Sends a request to a node's admin socket, and returns the body if it succeeds.

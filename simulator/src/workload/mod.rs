@@ -308,7 +308,7 @@ impl Clients {
     /// Starts the workloads that need none of the common shares.
     fn start_features(&self, workload: &Workload) -> Vec<Task<()>> {
         let (cluster, mut workers) = (&self.cluster, Vec::new());
-        // A manual backup has the unencrypted format, which an encrypted cluster does not use.
+        // The encryption workload must be the one that creates the first recovery key.
         if workload.backup_clients > 0 && !workload.encryption {
             let may_lose = self.cluster.may_lose_bytes();
             workers.push(cluster.spawn(manual_backups::run(self.actor(0), may_lose)));

@@ -228,21 +228,19 @@ fn a_short_certificate_is_renewed_unasked_except_after_a_restore() {
     };
     let server = start("live").ready();
     wait("there is a certificate", || fingerprint(&status(&server)).is_some());
-    let old = fingerprint(&status(&server)).expect("a certificate");
-    wait_for_renewal(&server, &old);
+    wait_for_renewal(&server, &fingerprint(&status(&server)).expect("a certificate"));
     let backup = home.path().join("backup").display().to_string();
-    server.command(&["backup", "--to", &backup]);
+    server.back_up(&backup);
     server.stop();
 
-    let restored = start("copy").form(&["restore", "--from", &backup]).json();
+    let restored = start("copy").restore(&backup).json();
     assert!(restored["paused"].to_string().contains("certificates"), "{restored}");
-    assert!(restored["missing_credentials"].to_string().contains(NAME), "{restored}");
     let copy = start("copy").ready();
-    assert_eq!(fingerprint(&status(&copy)), None);
+    let old = fingerprint(&status(&copy)).expect("a certificate");
     wait_for_problem(&copy, "certificate_missing", "scaidrived resume certificates");
     assert!(copy.try_command(&["certificate", "renew"]).errors.contains("has paused certificates"));
+    assert_eq!(request(address(&copy), None).expect("a response"), old);
     copy.command(&["resume", "certificates"]);
-    wait("there is a certificate", || fingerprint(&status(&copy)).is_some());
     wait_for_renewal(&copy, &old);
 }
 

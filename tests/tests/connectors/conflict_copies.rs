@@ -217,7 +217,7 @@ fn every_connector_of_a_folder_keeps_a_restored_file_back() {
         admin.write(&first, name, name);
     }
     let backups = backups.to_str().unwrap();
-    server.command(&["backup", "--to", backups]);
+    server.back_up(backups);
     sync();
     for path in ["first/trash.txt", "second/trash.txt"] {
         let private = [Ace::allow(READER, Ace::MODIFY, 0)];

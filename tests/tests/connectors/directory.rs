@@ -358,14 +358,14 @@ fn a_restore_pauses_the_sync() {
     let home = site.slapd.home.path().to_owned();
     let backups = home.join("backups").display().to_string();
     site.configure(json!({ "sync_interval_minutes": 0 }));
-    site.server.command(&["backup", "--to", &backups]);
+    site.server.back_up(&backups);
     let environment = vec![(ALLOW_LOOPBACK.0.to_owned(), ALLOW_LOOPBACK.1.to_owned())];
     let start = Start { environment, ..crate::cluster::node(&home, 2) };
-    crate::cluster::succeeded(&start.form(&["restore", "--from", &backups]));
+    crate::cluster::succeeded(&start.restore(&backups));
     site.server = start.ready();
     site.admin.token = site.server.token(super::ADMIN);
     site.admin.turn_to(&site.server);
-    site.configure(json!({}));
+    site.configure(json!({ "password": null }));
     assert!(site.admin.call(422, "POST", SYNC, json!({})).to_string().contains("resume directory"));
     super::restore::wait_for_rounds(&site.server);
     // The only connection is the one that waited for slapd to start.

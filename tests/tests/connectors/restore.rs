@@ -130,7 +130,7 @@ impl Systems {
         let invitation = json!({ "email": "guest@example.org", "role": "reader" });
         admin.call(201, "POST", &format!("/shares/{}/invitations", connector.share), invitation);
         wait("every job has connected", || !self.connections().contains(&0));
-        live.command(&["backup", "--to", backups]);
+        live.back_up(backups);
         admin.call(200, "POST", &format!("{}/pause", connector.path), Value::Null);
         for (hook, receiver) in hooks.iter().zip(&self.receivers) {
             admin.call(200, "PATCH", hook, json!({ "url": receiver.url, "secret": "s" }));
@@ -215,15 +215,6 @@ fn assert_export_waits(admin: &Admin, export: &Connector, root: &Path) {
     assert!(root.join("out.txt").exists());
 }
 
-fn enter_credentials(admin: &Admin, connectors: [&Connector; 2], hooks: &[String]) {
-    for connector in connectors {
-        admin.change(connector, json!({ "password": Samba::PASSWORD }));
-    }
-    for hook in hooks {
-        admin.call(200, "PATCH", hook, json!({ "secret": "s" }));
-    }
-}
-
 const FILES: [&str; 5] = ["same.txt", "damaged.txt", "gone/there.txt", "here.txt", "renamed.txt"];
 
 #[test]
@@ -238,12 +229,11 @@ fn a_restored_cluster_connects_to_nothing_until_resumed_and_then_merges() {
     fs::rename(root.join("renamed.txt"), root.join("renamed.txt.locked")).expect("a file");
 
     let start = systems.node(home.path(), 2);
-    let restored = crate::cluster::succeeded(&start.form(&["restore", "--from", &backups]));
+    let restored = crate::cluster::succeeded(&start.restore(&backups));
     let copy = start.ready();
     admin.token = copy.token(super::ADMIN);
     admin.turn_to(&copy);
-    assert_eq!(list(&restored["missing_credentials"]).len(), 4, "{restored}");
-    enter_credentials(&admin, [&connector, &export], &hooks);
+    assert_eq!(restored["missing_credentials"], json!([]));
     admin.call(204, "DELETE", &admin.route(&connector, "here.txt"), Value::Null);
     wait_for_rounds(&copy);
     assert_eq!(systems.connections(), [0; 4]);

@@ -38,13 +38,14 @@ fn a_restore_or_rollback_changes_every_data_fingerprint_and_pauses_links() {
     let link = ann.cli.run(&["link", "create", "Team:/a", "--json"]).json();
     let mut before = fingerprints(&ann);
     let backups = home.path().join("backups").display().to_string();
-    server.command(&["backup", "--to", &backups]);
+    let key = server.back_up(&backups);
     ann.put(&format!("{HOME}/Team/a/new"), "1").expect(201);
     assert_eq!(fingerprints(&ann), before);
 
     let start = crate::cluster::node(home.path(), 2);
     let rollback = ["recover", "--survivor", "--accept-loss", "--rolled-back"];
-    for command in [&["restore", "--from", backups.as_str()][..], &rollback[..]] {
+    let restore = ["restore", "--from", &backups, "--recovery-key-file", &key];
+    for command in [&restore[..], &rollback[..]] {
         crate::cluster::succeeded(&start.form(command));
         let restored = start.ready();
         ann.url.clone_from(&restored.url);

@@ -100,9 +100,12 @@ fn old_names_passwords_links_and_dates_survive_a_tenant_move_and_a_restore() {
     assert_eq!(before[0][1]["created_at"], "2020-01-01T00:00:01.000Z");
     assert_eq!(before[1][0]["created_at"], "2019-05-06T07:08:09.000Z");
     run(&old.server, "tenant export blue --to ~/archive --key-file ~/blue.key");
-    run(&old.server, "backup --to ~/backup");
+    run(&old.server, "backup --to ~/backup --recovery-key-file ~/recovery.key");
 
-    for (name, from) in [("moved", "~/archive --key-file ~/blue.key"), ("taken", "~/backup blue")] {
+    for (name, from) in [
+        ("moved", "~/archive --key-file ~/blue.key"),
+        ("taken", "~/backup blue --key-file ~/recovery.key"),
+    ] {
         let new = Start::at(&home.path().join(name)).without_search().ready();
         run(&new, &format!("tenant import --from {from}"));
         run(&new, "tenant activate blue");
@@ -110,7 +113,7 @@ fn old_names_passwords_links_and_dates_survive_a_tenant_move_and_a_restore() {
         assert_eq!(observe(&new, &file), before, "{name}");
     }
     let (backup, restored) = (home.path().join("backup"), node(home.path(), 2).without_search());
-    succeeded(&restored.form(&["restore", "--from", backup.to_str().expect("UTF-8")]));
+    succeeded(&restored.restore(backup.to_str().expect("UTF-8")));
     let restored = restored.ready();
     run(&restored, "resume all");
     assert_eq!(observe(&restored, &file), before);

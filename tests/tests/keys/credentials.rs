@@ -9,8 +9,7 @@ use tests::{Server, Start, free_port, wait};
 use super::{KEY_FILE, RECOVERY, check, new_key, node, path_in, wait_for_status};
 use crate::audit::receiver::Receiver;
 use crate::cluster::succeeded;
-use crate::identity::second_factor::{PASSWORD, enroll, sign_in_with_code};
-use crate::identity::{call, get, send, text};
+use crate::identity::{call, send, text};
 
 const ADMIN: &str = "admin@scaidrive.local";
 const LOOPBACK: (&str, &str) = ("SCAIDRIVE_EGRESS_ALLOW", "127.0.0.1");
@@ -92,97 +91,32 @@ fn a_newer_recovery_key_restores_the_credentials_of_an_older_backup() {
 }
 
 #[test]
-fn an_unencrypted_backup_lacks_the_credentials_and_its_restore_names_them() {
+fn the_backup_of_an_unencrypted_cluster_restores_its_credentials() {
     let home = tempfile::tempdir().expect("a folder");
     let home = home.path();
-    let [target, recovery] = ["target", "recovery"].map(|name| path_in(home, name));
     let server = node(home, &[LOOPBACK]).ready();
     let sink = Sink::add(&server, "SIEM");
-    fs::create_dir(&target).expect("a folder");
-    server.command(&["backup", "schedule", "--to", &target, RECOVERY, &recovery]);
-    server.command(&["backup", "--to", &path_in(home, "backups")]);
-    assert!(sink.works(&server));
+    let key = server.back_up(&path_in(home, "backups"));
     server.kill();
 
-    let (copy, missing) = restore(home, node(&home.join("copy"), &[LOOPBACK]), &[]);
-    assert!(!sink.works(&copy));
-    assert!(text(&missing[0]).contains("recovery key") && text(&missing[1]).contains("SIEM"));
-    let change = format!("PATCH {}", sink.path);
-    call(&copy, &copy.token(ADMIN), &change, &json!({ "secret": "t0ken" }), 200);
-    assert!(sink.works(&copy));
-    let target = path_in(home, "new-target");
-    fs::create_dir(&target).expect("a folder");
-    copy.command(&["backup", "schedule", "--to", &target, RECOVERY, &recovery]);
-    copy.command(&["resume", "backups"]);
-    copy.command(&["backup", "status", "--wait"]);
-}
-
-const ANN: &str = "ann@example.com";
-
-/// Gives Ann a second factor and a link, and returns both.
-fn add_factor_and_link(server: &Server) -> (Value, Value) {
-    let id = text(&get(server, &server.token(ANN), "/users/me", 200)["id"]);
-    let (request, body) =
-        (format!("POST /admin/users/{id}/password"), json!({"password": PASSWORD}));
-    call(server, &server.token(ADMIN), &request, &body, 200);
-    let setup = enroll(server, &server.token(ANN), PASSWORD);
-    let ann = server.token(ANN);
-    let share = call(server, &ann, "POST /shares", &json!({"name": "Team"}), 201)["id"].take();
-    let link = json!({
-        "resource_type": "share", "resource_id": share, "share_id": share, "link_type": "VIEW",
-    });
-    (setup, call(server, &ann, "POST /external/links", &link, 201))
-}
-
-fn opens(server: &Server, link: &Value) -> bool {
-    let url = format!("{}/api/v1/external/{}/items", server.url, text(&link["token"]));
-    send("GET", &url, &[], "").0 == 200
+    let (copy, missing) = restore(home, node(&home.join("copy"), &[LOOPBACK]), &[RECOVERY, &key]);
+    assert_eq!((sink.works(&copy), missing), (true, json!([])));
 }
 
 #[test]
-fn an_unencrypted_backup_has_no_key_to_the_cluster_and_restores_with_new_ones() {
+fn what_the_key_file_protects_is_restored_only_with_that_file() {
     let home = tempfile::tempdir().expect("a folder");
     let home = home.path();
-    let server = node(home, &[]).ready();
-    let (_, link) = add_factor_and_link(&server);
-    let keys = |server: &Server| {
-        let found =
-            send("GET", &format!("{}/oidc/.well-known/openid-configuration", server.url), &[], "");
-        send("GET", &text(&found.1["jwks_uri"]), &[], "").1["keys"].take()
-    };
-    server.command(&["backup", "--to", &path_in(home, "backups")]);
-
-    let (copy, missing) = restore(home, node(&home.join("copy"), &[]), &[]);
-    assert!(text(&missing[0]).starts_with("second factors of tenant default (1)"), "{missing}");
-    let path = format!("/external/links/{}", text(&link["id"]));
-    let renewed = get(&copy, &copy.token(ANN), &path, 200);
-    assert_ne!(keys(&copy)[0]["x"], keys(&server)[0]["x"]);
-    copy.command(&["resume", "links"]);
-    assert!(opens(&copy, &link) && opens(&copy, &renewed));
-    assert!(opens(&server, &link) && !opens(&server, &renewed));
-}
-
-#[test]
-fn what_the_key_file_protects_is_restored_and_imported_only_with_that_file() {
-    let home = tempfile::tempdir().expect("a folder");
-    let home = home.path();
-    let (file, backups) = (path_in(home, "secrets"), path_in(home, "backups"));
+    let file = path_in(home, "secrets");
     fs::write(&file, "a key file with more than thirty-two bytes").expect("a file");
     let settings = [("SCAIDRIVE_SECRETS_KEY_FILE", file.as_str()), LOOPBACK];
     let server = node(home, &settings).ready();
-    let (sink, (setup, link)) = (Sink::add(&server, "SIEM"), add_factor_and_link(&server));
-    server.command(&["backup", "--to", &backups]);
+    let sink = Sink::add(&server, "SIEM");
+    let key = server.back_up(&path_in(home, "backups"));
     server.kill();
 
-    let (copy, missing) = restore(home, node(&home.join("with"), &settings), &[]);
-    assert_eq!((sink.works(&copy), missing), (true, json!([])));
-    let (_, missing) = restore(home, node(&home.join("without"), &[LOOPBACK]), &[]);
-    assert!(text(&missing[0]).contains("secrets.key_file") && missing[1].is_string(), "{missing}");
-
-    let other = node(&home.join("other"), &settings).ready();
-    let notes = other.command(&["tenant", "import", "--from", &backups, "--name", "blue"]);
-    assert!(notes.contains("resume links") && !opens(&other, &link), "{notes}");
-    other.command(&["resume", "links"]);
-    assert!(opens(&other, &link));
-    sign_in_with_code(&other, ANN, &setup);
+    let (copy, _) = restore(home, node(&home.join("with"), &settings), &[RECOVERY, &key]);
+    assert!(sink.works(&copy));
+    let (copy, _) = restore(home, node(&home.join("without"), &[LOOPBACK]), &[RECOVERY, &key]);
+    assert!(!sink.works(&copy));
 }

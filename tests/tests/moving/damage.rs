@@ -50,11 +50,13 @@ fn reused_content_is_checked_and_damaged_files_can_be_skipped() {
     assert_notes(&new.run(&format!("tenant transfers --wait {job}")), "stores them unencrypted");
     assert!(fetch(&new.client(USERS[0]), "Team:/large.bin", "1") == large);
 
-    // An unencrypted cluster's backup needs no key.
-    new.run("backup --to ~/backup");
+    fs::create_dir(home.path().join("scheduled")).expect("writable");
+    let schedule = "backup schedule --to ~/scheduled --recovery-key-file ~/second.key";
+    new.assert_fails(schedule, "must differ from encryption.key_file");
+    new.run("backup --to ~/backup --recovery-key-file ~/new.key");
     corrupt_repository(&home.path().join("backup"));
     old.run(DELETE);
-    let restore = "tenant import blue --from ~/backup";
+    let restore = "tenant import blue --from ~/backup --key-file ~/new.key";
     old.assert_fails(
         restore,
         "--accept-loss. It affects at least blue: Team/large.bin (version 1)",
@@ -74,8 +76,4 @@ fn reused_content_is_checked_and_damaged_files_can_be_skipped() {
     put(&ann, "Team:/again.bin", &large);
     assert!(fetch(&ann, "Team:/large.bin", "1") == large);
     old.check("repaired");
-
-    fs::create_dir(home.path().join("scheduled")).expect("writable");
-    let schedule = "backup schedule --to ~/scheduled --recovery-key-file ~/second.key";
-    new.assert_fails(schedule, "must differ from encryption.key_file");
 }

@@ -86,8 +86,8 @@ fn damaged_files_are_repaired_in_place_and_restored_intact() {
     let small_id = admin.upload(&share, "small.bin", &small);
     let link = admin.publish(&share, "file", &large_id);
     let manual = home.path().join("manual").display().to_string();
-    server.command(&["backup", "--to", &manual]);
-    server.command(&["backup", "--to", &manual]);
+    let key = server.back_up(&manual);
+    server.back_up(&manual);
     let oldest = files(&home.path().join("manual/snapshots")).into_iter().min();
     fs::write(oldest.expect("a snapshot"), "corrupt").expect("writable");
     let unsaved_id = admin.upload(&share, "unsaved.bin", &unsaved);
@@ -97,7 +97,8 @@ fn damaged_files_are_repaired_in_place_and_restored_intact() {
     assert!(admin.read(&large_id).is_none() && admin.read(&unsaved_id).is_none());
     let unscheduled = server.try_command(&["backup", "repair"]);
     assert!(unscheduled.errors.contains("with --from"), "{unscheduled:?}");
-    let ran = server.try_command(&["backup", "repair", "--from", &manual]);
+    let ran =
+        server.try_command(&["backup", "repair", "--from", &manual, "--recovery-key-file", &key]);
     assert!(ran.code == Some(8) && ran.output.starts_with("Repaired 1 file"), "{ran:?}");
     assert!(ran.output.contains("/unsaved.bin") && !ran.output.contains("large"), "{ran:?}");
     assert!(ran.errors.contains("cannot open backup 1: "), "{ran:?}");
@@ -324,16 +325,16 @@ fn a_backup_from_before_a_rollback_revives_no_member() {
         let member = json!({ "principal_type": "user", "principal_id": user, "role": "reader" });
         admin.call("POST", &format!("/shares/{share}/members"), member);
     }
-    server.command(&["backup", "--to", &early]);
+    server.back_up(&early);
     // The restored cluster reuses the numbers of these audit events.
     for number in 0..20 {
         admin.call("POST", "/folders", json!({ "share_id": share, "name": number.to_string() }));
     }
-    server.command(&["backup", "--to", &late]);
+    server.back_up(&late);
     assert_eq!(server.stop(), Some(0));
 
     let start = crate::cluster::node(home.path(), 1).without_search();
-    succeeded(&start.form(&["restore", "--from", &early]));
+    succeeded(&start.restore(&early));
     let server = start.ready();
     let admin = Session::new(&server, ADMIN);
     server.command(&["resume", "purges"]);

@@ -60,11 +60,11 @@ async fn uploads_after_a_server_restore_keep_restrictions() {
     prepare(&team, scripts.len());
     team.shell("4", "deny menu eve@example.com");
     let backups = team.home.path().join("backups").display().to_string();
-    team.server.command(&["backup", "--to", &backups]);
+    team.server.back_up(&backups);
     team.play(&scripts);
 
     let start = crate::cluster::node(team.home.path(), 9);
-    assert_eq!(start.form(&["restore", "--from", &backups]).code, Some(0));
+    assert_eq!(start.restore(&backups).code, Some(0));
     team.server = start.ready();
     team.ann.follow(&team.server, ANN);
     team.bob = sign_in(&team.server, BOB);

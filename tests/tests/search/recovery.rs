@@ -144,7 +144,7 @@ async fn models_and_policies_change_and_results_go_with_their_content() {
     assert_eq!(usage["used_bytes"], plan.len() + note.len());
 
     let backups = home.path().join("backups").display().to_string();
-    server.command(&["backup", "--to", &backups]);
+    server.back_up(&backups);
     for id in ids {
         admin.ok("DELETE", &format!("/files/{id}?permanent=true"), None).await;
     }
@@ -160,7 +160,7 @@ async fn models_and_policies_change_and_results_go_with_their_content() {
 }
 
 async fn check_restored(start: &Start, backups: &str) {
-    let restored = start.form(&["restore", "--from", backups]);
+    let restored = start.restore(backups);
     assert_eq!(restored.code, Some(0), "{}", restored.errors);
     let server = start.ready();
     let admin = User::at(&server, ADMIN);

@@ -15,7 +15,7 @@ use raft::MetadataDump;
 use raft_meta::query::{chunk, restore};
 use raft_meta::table::chunk::Chunk;
 use raft_meta::table::restore::Integration;
-use raft_meta::{Reader, Refusal, TableError, command};
+use raft_meta::{Reader, TableError, command};
 
 use crate::authority::Authority;
 use crate::call::Ops;
@@ -64,15 +64,12 @@ impl BackupOps<'_> {
         self.ops.propose_as_node(command::maintenance::PinChunks { hold, seconds }).await
     }
 
-    /// Replicates the time of a complete backup. Does nothing below feature level 3.
+    /// Replicates the time of a complete backup.
     ///
     /// # Errors
     /// If the command cannot be committed.
     pub async fn record_backup(self, at: Timestamp) -> Result<(), OpError> {
-        match self.ops.propose_as_node(command::cluster::RecordBackup { at }).await {
-            Err(OpError::Refused(Refusal::LevelTooLow { .. })) => return Ok(()),
-            result => result?,
-        }
+        self.ops.propose_as_node(command::cluster::RecordBackup { at }).await?;
         // The next `status` reads this node's replica.
         self.ops.read_linearizable(|_| Ok(())).await
     }
@@ -102,7 +99,6 @@ impl BackupOps<'_> {
         authority: Authority<'_>,
         mut integrations: Vec<Integration>,
     ) -> Result<Vec<Integration>, OpError> {
-        // Nodes of an older version cannot decode the kinds that they never pause.
         let paused = self.ops.read_linearizable(restore::paused).await?;
         integrations.retain(|kind| paused.contains(kind));
         let resume = command::cluster::Resume { integrations };

@@ -9,12 +9,12 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use node_base::TenantId;
 use node_base::crypto::{KeyFingerprint, SecretKey};
-use node_base::{Sha256, TenantId};
 use node_world::{Disk, OpenMode, World};
 use raft_meta::archive::RawRow;
 use raft_meta::secret::{KeySource, SealedSecret};
-use raft_meta::stored_secrets::{self, OMITTED_KEY, SecretOwner};
+use raft_meta::stored_secrets::{self, SecretOwner};
 use raft_meta::table::{self, cluster::Clusters};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use ring::hkdf::{HKDF_SHA256, Salt};
@@ -26,7 +26,6 @@ use crate::error::OpError;
 /// The sizes of a key file, without white space at its ends.
 const KEY_FILE_BYTES_MIN: usize = 32;
 const KEY_FILE_BYTES_MAX: u64 = 4_096;
-const CLUSTER_KEY_CONTEXT: &str = "cluster key";
 
 /// The `[secrets]` settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,22 +70,6 @@ impl Secrets {
     pub async fn open(ops: Ops, settings: &SecretsSettings) -> Result<Self, KeyFileError> {
         let key_file = load_key_file(&ops.world, settings).await?.map(Arc::from);
         Ok(Self { ops, key_file })
-    }
-
-    /// Encrypts the cluster's key with the key file alone, for a backup that leaves that key out.
-    /// The credentials under the file need both. Returns `None` without a key file.
-    ///
-    /// # Errors
-    /// If the metadata store cannot be read.
-    pub async fn seal_cluster_key(&self) -> Result<Option<SealedSecret>, OpError> {
-        let Keys { cluster, file } = self.keys().await?;
-        let (keys, text) = (Keys { cluster: OMITTED_KEY, file }, Sha256(cluster).to_string());
-        Ok(file.map(|_| keys.seal(self.nonce(), CLUSTER_KEY_CONTEXT, &text)))
-    }
-
-    /// Returns the key that [`Self::seal_cluster_key`] has encrypted with this node's key file.
-    pub fn unseal_cluster_key(&self, sealed: &SealedSecret) -> Option<[u8; 32]> {
-        unseal_cluster_key(self.key_file.as_deref(), sealed)
     }
 
     /// Encrypts a credential that will be stored. It decrypts only for the same tenant and
@@ -279,10 +262,7 @@ fn context(tenant: TenantId, purpose: &str) -> String {
 }
 
 /// Reads the key file, if the settings name one.
-///
-/// # Errors
-/// If it cannot be read or is too short.
-pub async fn load_key_file(
+async fn load_key_file(
     world: &World,
     settings: &SecretsSettings,
 ) -> Result<Option<Vec<u8>>, KeyFileError> {
@@ -291,12 +271,6 @@ pub async fn load_key_file(
     let read =
         move || read_key_file(inner.disk(), &path).map_err(|source| KeyFileError { path, source });
     world.blocking(read).await.map(Some)
-}
-
-/// Returns the key that [`Secrets::seal_cluster_key`] has encrypted with this key file.
-pub fn unseal_cluster_key(file: Option<&[u8]>, sealed: &SealedSecret) -> Option<[u8; 32]> {
-    let text = Keys { cluster: OMITTED_KEY, file }.unseal(CLUSTER_KEY_CONTEXT, sealed)?;
-    text.parse::<Sha256>().ok().map(|key| key.0)
 }
 
 fn read_key_file(disk: &dyn Disk, path: &Path) -> io::Result<Vec<u8>> {

@@ -60,7 +60,7 @@ impl Node {
     }
 
     pub(super) fn back_up(&self) {
-        self.server.command(&["backup", "--to", &self.backups()]);
+        self.server.back_up(&self.backups());
     }
 
     /// Replaces the node with one that is restored from the backup, at the same address.
@@ -68,12 +68,9 @@ impl Node {
     pub(super) fn restore(self) -> Self {
         let (backups, data_dirs) = (self.backups(), vec![self.home.path().join("restored")]);
         let start = Start { data_dirs, ..self.server.kill() };
-        let restored = start.form(&["restore", "--from", &backups]);
+        let restored = start.restore(&backups);
         assert_eq!(restored.code, Some(0), "{}", restored.errors);
         let server = start.ready();
-        // An unencrypted backup has no signing keys.
-        self.owner.set_token(server.token("owner@example.com"));
-        self.member.set_token(server.token("ann@example.com"));
         Self { server, ..self }
     }
 }

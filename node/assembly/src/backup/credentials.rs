@@ -2,18 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_ops::secrets::{CredentialKey, unseal_cluster_key};
+use api_ops::secrets::CredentialKey;
 use node_base::crypto::SecretKey;
 use node_world::World;
 use raft::RestoreTarget;
-use raft_meta::secret::{KeySource, SealedSecret};
-use raft_meta::stored_secrets::{self, OMITTED_KEY, StoredSecret};
-use raft_meta::table::certificate::Sites;
-use raft_meta::table::cluster::{Cluster, Clusters};
-use raft_meta::table::keys::{RootKeys, WrappedRoot};
+use raft_meta::secret::KeySource;
+use raft_meta::stored_secrets::{self, StoredSecret};
+use raft_meta::table::keys::RootKeys;
 use raft_meta::table::people::Tenants;
-use raft_meta::table::restore::SealedClusterKeys;
-use raft_meta::{Reader, TableError, Writer, query, table};
+use raft_meta::{Reader, TableError, Writer, table};
 
 use super::source::Source;
 use super::{BackupError, RestoreError};
@@ -43,45 +40,19 @@ pub(super) async fn adopt(
     Ok(target.change(reseal).await?)
 }
 
-/// Replaces the keys that an unencrypted backup has left out. The same `seed` gives the same keys.
-/// The new cluster creates its signing key and CA when it starts.
-pub(super) fn replace_omitted_keys(
-    tables: &mut dyn Writer,
-    key_file: Option<&[u8]>,
-    seed: [u8; 32],
-) -> Result<(), TableError> {
-    let cluster = raft_meta::backup::cluster_of(tables)?;
-    if cluster.cursor_key != OMITTED_KEY {
-        return Ok(());
-    }
-    let sealed = table::get::<SealedClusterKeys>(tables, &())?;
-    table::delete::<SealedClusterKeys>(tables, &())?;
-    let former = sealed.and_then(|sealed| unseal_cluster_key(key_file, &sealed));
-    if former.is_none() {
-        // The key file opens nothing without the former key.
-        for found in stored_secrets::select(tables, |it| it.key_source == KeySource::KeyFile)? {
-            let empty = SealedSecret { ciphertext: Vec::new(), ..found.sealed.clone() };
-            stored_secrets::replace(tables, &found.row_key, &found.sealed, &empty)?;
-        }
-    }
-    let cursor_key = former.unwrap_or_else(|| node_base::sha256(&seed).0);
-    table::put::<Clusters>(tables, &(), &Cluster { cursor_key, ..cluster })?;
-    raft_apply::restore::renew_link_secrets(tables, seed)
-}
-
-/// Describes the credentials that the backup lacks, or that no restored key opens.
+/// Describes the credentials that no restored key opens.
 pub(super) fn missing(tables: &dyn Reader) -> Result<Vec<String>, TableError> {
     let roots = table::all::<RootKeys>(tables, &())?;
     let is_restored = |root| roots.iter().any(|(_, row)| row.fingerprint == root);
     let unusable = stored_secrets::select(tables, |sealed| match sealed.key_source {
         KeySource::Root(root) => !is_restored(root),
-        KeySource::Cluster | KeySource::KeyFile => sealed.ciphertext.is_empty(),
+        KeySource::Cluster | KeySource::KeyFile => false,
     })?;
-    let mut lines = BTreeSet::new();
+    let lines = BTreeSet::new();
     let mut factors = BTreeMap::<String, u64>::new();
-    for StoredSecret { owner, row_key, sealed } in unusable {
+    for StoredSecret { owner, row_key, .. } in unusable {
         let tenant = owner.tenant.map(|id| table::get::<Tenants>(tables, &(id,))).transpose()?;
-        let mut line = match tenant.flatten() {
+        let line = match tenant.flatten() {
             Some(tenant) if owner.user.is_some() => {
                 *factors.entry(tenant.name).or_default() += 1;
                 continue;
@@ -89,9 +60,6 @@ pub(super) fn missing(tables: &dyn Reader) -> Result<Vec<String>, TableError> {
             Some(tenant) => format!("{} of tenant {}", owner.description, tenant.name),
             None => owner.description,
         };
-        if sealed.key_source == KeySource::KeyFile {
-            line.push_str("; or restore again with the former secrets.key_file");
-        }
         // One line for each row, which can have several secrets or the name of another.
         lines.insert((line, row_key));
     }
@@ -102,20 +70,4 @@ pub(super) fn missing(tables: &dyn Reader) -> Result<Vec<String>, TableError> {
         )
     });
     Ok(lines.into_iter().map(|(line, _)| line).chain(factors).collect())
-}
-
-/// Removes what is useless without the keys that the backup has left out. The operator can then set
-/// a key for scheduled backups again, and the cluster orders new certificates.
-pub(super) fn drop_keyless(tables: &mut dyn Writer) -> Result<(), TableError> {
-    for (name, site) in table::all::<Sites>(tables, &())? {
-        if site.certificate.is_some_and(|it| it.key.ciphertext.is_empty()) {
-            table::delete::<Sites>(tables, &name)?;
-        }
-    }
-    match query::keys::root(tables)?.map(|(_, row)| row.wrapped) {
-        Some(WrappedRoot::Cluster(sealed)) if sealed.ciphertext.is_empty() => {
-            table::clear::<RootKeys>(tables)
-        }
-        _ => Ok(()),
-    }
 }

@@ -10,10 +10,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use api_ops::keys::KeyError;
-use api_ops::secrets::{KeyFileError, load_key_file};
 use chunkstore::{ChunkKey, NewChunk, PutError, Store};
 use futures_util::future::BoxFuture;
-use node_base::{Levels, NodeId, Sha256, Timestamp, sha256};
+use node_base::{Levels, NodeId, Sha256, Timestamp};
 use node_world::{OpenMode, World};
 use raft::RestoreTarget;
 use raft_apply::restore::{
@@ -59,8 +58,6 @@ pub enum RestoreError {
     NoKey,
     #[error("the cluster was encrypted, so the new one needs a key provider")]
     Provider(#[from] KeyError),
-    #[error(transparent)]
-    KeyFile(#[from] KeyFileError),
     #[error("{} is not empty", path.display())]
     NotEmpty { path: PathBuf },
     #[error(
@@ -110,11 +107,8 @@ async fn fill_directories(
     let (encryption, root) = Box::pin(choose_encryption(world, settings, source, &backup)).await?;
     let mut identity = backup.identity.clone();
     identity.extend(root.as_ref().map(|(key, _)| key.fingerprint().to_string()));
-    let key_file = load_key_file(world, &settings.secrets).await?;
-    // The key file decides the cluster's key, with which the drives are written.
-    identity.extend(key_file.as_ref().map(|file| format!("{:.8}", sha256(file).to_string())));
     let first_dir = settings.data_dirs.first().ok_or(RestoreError::NoFolder)?;
-    let (cluster, seed) = claim_directories(world, settings, identity).await?;
+    let cluster = claim_directories(world, settings, identity).await?;
     let raft = raft::Settings { tables_cache_bytes: CACHE_BYTES, ..settings.raft.clone() };
     let target = match RestoreTarget::begin(world, first_dir.join("raft"), &raft).await {
         // An earlier attempt finished everything except removing the marker.
@@ -129,9 +123,6 @@ async fn fill_directories(
         target => target?,
     };
     Box::pin(copy_rows(&backup, &target)).await?;
-    target
-        .change(move |it| credentials::replace_omitted_keys(it, key_file.as_deref(), seed))
-        .await?;
     Box::pin(adopt_keys(world, source, &target, (encryption, root.as_ref()))).await?;
     let missing_credentials = target.read(credentials::missing).await?;
     let keys = match root {
@@ -155,8 +146,6 @@ async fn fill_directories(
         target.flush().await?;
     }
     target.change(move |tables| bootstrap(tables, origin)).await?;
-    // Only now, because the stored certificates decide whether their orders are paused.
-    target.change(credentials::drop_keyless).await?;
     if backup.summary.missing_chunks > 0 {
         // The cluster must not report itself healthy before it has recorded these losses.
         target.change(|tables| table::put::<ContentChecks>(tables, &(), &0)).await?;
@@ -199,16 +188,14 @@ async fn remove_marker(world: &World, first_dir: &Path) -> Result<(), BackupErro
 }
 
 /// Checks that the directories are empty or hold an unfinished restore of the same backup, and
-/// writes the marker. Returns the new cluster's id, and the seed of its new keys.
+/// writes the marker. Returns the new cluster's id.
 async fn claim_directories(
     world: &World,
     settings: &Settings,
     from: String,
-) -> Result<(u128, [u8; 32]), RestoreError> {
+) -> Result<u128, RestoreError> {
     let (inner, folders) = (world.clone(), settings.data_dirs.clone());
     let fresh = world.random().max(1);
-    let mut seed = [0; 32];
-    world.fill_random(&mut seed);
     let claim = move || {
         let drive = inner.disk();
         let first_dir = folders.first().ok_or(RestoreError::NoFolder)?;
@@ -216,9 +203,9 @@ async fn claim_directories(
             crate::make_folder(drive, folder).map_err(disk("make", folder))?;
         }
         let path = first_dir.join(RESTORE_MARKER);
-        if let Some((known, cluster, stored)) = read_marker(&inner, &path)? {
+        if let Some((known, cluster)) = read_marker(&inner, &path)? {
             return if known == from {
-                Ok((cluster, stored.map_or(seed, |it| it.0)))
+                Ok(cluster)
             } else {
                 Err(RestoreError::OtherRestore { path: first_dir.clone() })
             };
@@ -229,22 +216,21 @@ async fn claim_directories(
                 return Err(RestoreError::NotEmpty { path: folder.clone() });
             }
         }
-        let text = format!("{from}\n{fresh:032x} {}\n", Sha256(seed));
+        let text = format!("{from}\n{fresh:032x}\n");
         let file = drive.open(&path, OpenMode::Create).map_err(disk("make", &path))?;
         file.set_len(0).map_err(disk("write", &path))?;
         file.write_at(text.as_bytes(), 0).map_err(disk("write", &path))?;
         file.sync_data().map_err(disk("write", &path))?;
         drive.sync_folder(first_dir).map_err(disk("sync", first_dir))?;
-        Ok((fresh, seed))
+        Ok(fresh)
     };
     world.blocking(claim).await
 }
 
-/// The backup's identity, the cluster id and the seed, which release 1.0.0 does not write.
-type Marker = (String, u128, Option<Sha256>);
-
+/// Returns the backup's identity and the new cluster's id.
+///
 /// A torn marker counts as absent, because nothing is written before the marker is durable.
-fn read_marker(world: &World, path: &Path) -> Result<Option<Marker>, BackupError> {
+fn read_marker(world: &World, path: &Path) -> Result<Option<(String, u128)>, BackupError> {
     let file = match world.disk().open(path, OpenMode::Read) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
         file => file.map_err(disk("open", path))?,
@@ -254,11 +240,8 @@ fn read_marker(world: &World, path: &Path) -> Result<Option<Marker>, BackupError
     let text = String::from_utf8_lossy(&bytes).into_owned();
     let mut lines = text.lines();
     let (from, cluster) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
-    let (cluster, seed) = cluster.split_once(' ').unwrap_or((cluster, ""));
     let cluster = u128::from_str_radix(cluster, 16).ok();
-    Ok(cluster
-        .filter(|_| text.ends_with('\n'))
-        .map(|cluster| (from.to_owned(), cluster, seed.parse().ok())))
+    Ok(cluster.filter(|_| text.ends_with('\n')).map(|cluster| (from.to_owned(), cluster)))
 }
 
 async fn copy_rows(backup: &BackupReader, target: &RestoreTarget) -> Result<(), RestoreError> {

@@ -188,7 +188,6 @@ impl BackupReader {
                         (Err(BackupError::None { .. }), error) if number.is_some() => Err(error)?,
                         (folder, _) => folder?,
                     };
-                    folder.lock()?;
                     let backup = folder.backup(number)?;
                     folder.load_packs()?;
                     check_tables(&folder, &backup)?;

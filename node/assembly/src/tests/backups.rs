@@ -2,48 +2,44 @@
 
 use std::path::{Path, PathBuf};
 
-use axum::Router;
-use axum::body::{Body, Bytes, to_bytes};
-use axum::http::{Request, StatusCode, header};
+use api_backup::{Backups, ManualBackup, ManualReport};
+use api_ops::secrets::Secrets;
+use axum::http::StatusCode;
 use chunkstore::ChunkKey;
+use node_base::crypto::SecretKey;
 use node_base::{Duration, LEVELS, NodeId, sha256};
 use node_world::{OpenMode, World};
-use raft_meta::backup::BackupChunk;
 use simulator_world::Sim;
-use tower::ServiceExt;
 
 use super::{Cluster, NEXT, noise, on, run, settings, start, text};
-use crate::backup::{BackupError, DirectoryBackup, Report, RestoreError, Source, Summary, restore};
+use crate::backup::{BackupError, RepositoryError, RestoreError, Source, Summary, restore};
 
-/// Requests chunks from a node, as the backup command does.
-async fn request_chunks(router: Router, wanted: &[BackupChunk]) -> (StatusCode, Bytes) {
-    let tenant = wanted.first().unwrap().tenant;
-    let of_tenant = wanted.iter().take_while(|chunk| chunk.tenant == tenant).take(100);
-    let hashes: Vec<String> = of_tenant.map(|chunk| format!("\"{}\"", chunk.hash)).collect();
-    let body = format!(r#"{{"tenant":"{tenant}","hashes":[{}]}}"#, hashes.join(","));
-    let request = Request::post("/backup/chunks")
-        .header(header::CONTENT_TYPE, "application/json")
-        .body(Body::from(body))
-        .expect("a request");
-    let response = router.oneshot(request).await.unwrap();
-    let status = response.status();
-    (status, to_bytes(response.into_body(), 64 << 20).await.expect("a body"))
+fn recovery_key() -> SecretKey {
+    SecretKey::from_bytes([7; 32])
 }
 
-pub(super) async fn back_up(cluster: &Cluster, number: usize, to: &str, keep: u32) -> Report {
+async fn try_back_up(
+    cluster: &Cluster,
+    number: usize,
+    to: &str,
+    keep: u32,
+) -> Result<ManualReport, RepositoryError> {
     let (world, node) = cluster.node(number);
-    let (inner, ops, to) = (world.clone(), node.ops().clone(), PathBuf::from(to));
+    let ops = node.ops().clone();
+    let backups = Backups::new(ops.clone(), Secrets::new(ops), settings(None).egress);
+    let directory = to.to_owned();
+    let options = ManualBackup { directory, keep, bytes_per_second_max: None, verifies_all: false };
     let back_up = async move {
-        let pin = ops.backup().pin(None, 60).await.expect("a leader");
-        let id = ops.read_local(raft_meta::backup::cluster_of).await.unwrap().id;
-        let begin = Box::pin(DirectoryBackup::begin(&inner, &to, id, Vec::new()));
-        let mut backup = begin.await.expect("an empty folder");
-        backup.writer.copy_tables(&ops).await.unwrap();
-        while backup.writer.copy_chunks(&ops).await.unwrap() {}
-        ops.backup().pin(Some(pin), 0).await.expect("a leader");
-        Box::pin(backup.finish(keep)).await.unwrap()
+        let (progress, _) = tokio::sync::mpsc::channel(1);
+        Box::pin(backups.back_up_once(&options, Some(recovery_key()), &progress)).await
     };
     on(world, back_up).await
+}
+
+pub(super) async fn back_up(cluster: &Cluster, number: usize, to: &str, keep: u32) -> ManualReport {
+    let report = try_back_up(cluster, number, to, keep).await.unwrap();
+    assert_eq!(report.error.is_some(), report.lost_chunks > 0, "{report:?}");
+    report
 }
 
 /// Restores the newest backup on a machine, and expects no missing chunks.
@@ -62,7 +58,12 @@ async fn try_restore(
     let (inner, address) = (world.clone(), sim.peer(NodeId(node)).address);
     let target = async move {
         let settings = settings(None);
-        let from = Source { folder: PathBuf::from("/backup"), accept_loss, ..Source::default() };
+        let from = Source {
+            folder: PathBuf::from("/backup"),
+            recovery_key: Some(recovery_key()),
+            accept_loss,
+            ..Source::default()
+        };
         let identity = (NodeId(node), address.as_str());
         let restored = restore(&inner, &settings, &from, identity, LEVELS, Box::new(|_, _| {}));
         restored.await.map(|report| report.summary)
@@ -143,10 +144,10 @@ fn a_backup_of_three_nodes_is_restored_into_one_and_a_second_joins() {
         let path = format!("/sync/changes?share_id={share}&cursor=latest");
         let cursor = text(&cluster.fetch(1, "GET", &path, "").await, "cursor").to_owned();
         let first = back_up(&cluster, 2, "/backup", 2).await;
-        assert_eq!((first.number, first.copied_chunks), (1, first.chunks));
+        assert_eq!((first.backup, first.copied_chunks), (1, first.chunks));
         let three = cluster.upload(3, &share, "three", &contents[2]).await;
         let second = back_up(&cluster, 2, "/backup", 2).await;
-        assert_eq!((second.number, second.kept, second.removed), (2, 2, 0));
+        assert_eq!((second.backup, second.kept, second.removed), (2, 2, 0));
         assert_eq!(second.copied_chunks, second.chunks - first.chunks, "only what is new");
         // The first backup is pruned, but the packs that the second needs stay.
         let third = back_up(&cluster, 2, "/backup", 2).await;
@@ -219,7 +220,7 @@ fn a_damaged_manifest_costs_its_own_backup_and_no_other() {
         check_restored(&sim, 21, &cluster, &one).await;
 
         let third = back_up(&cluster, 1, "/backup", 2).await;
-        assert_eq!((third.number, third.kept), (3, 2));
+        assert_eq!((third.backup, third.kept), (3, 2));
         let first = from.disk().open(Path::new(first), OpenMode::Read);
         assert!(first.is_err(), "the oldest backup is pruned");
 
@@ -227,7 +228,7 @@ fn a_damaged_manifest_costs_its_own_backup_and_no_other() {
         let world = new_machine(&sim, &from, 22);
         let refused = restore_in(&sim, 22, &world).await.expect_err("the newest is damaged");
         assert!(refused.to_string().contains("manifests/00000003"), "{refused}");
-        assert_eq!(back_up(&cluster, 1, "/backup", 2).await.number, 4);
+        assert_eq!(back_up(&cluster, 1, "/backup", 2).await.backup, 4);
     });
 }
 
@@ -275,7 +276,7 @@ fn a_corrupt_chunk_affects_only_its_file_until_a_later_backup_repairs_it() {
         let restored = try_restore(&sim, 22, &world, true).await.expect("the loss is accepted");
         assert_eq!(restored.missing_chunks, 1);
 
-        let mut report = Report::default();
+        let mut report = ManualReport::default();
         for _ in 0..14 {
             report = back_up(&cluster, 1, "/backup", 2).await;
             if report.damaged_chunks > 0 {
@@ -329,13 +330,9 @@ fn a_chunk_is_not_reported_lost_while_a_node_is_unreachable() {
         cluster.crash(3);
         let keys =
             [lose_shards(&cluster, 1, &content).await, lose_shards(&cluster, 2, &content).await];
-        let key = keys.into_iter().flatten().next().expect("one of two has some of it");
-        let ChunkKey { tenant, hash, generation } = key;
-        let wanted = [BackupChunk { tenant, hash, generation, size: 3_000 }];
-        let (world, node) = cluster.node(1);
-        let router = node.socket_router();
-        let request = async move { request_chunks(router, &wanted).await };
-        assert_eq!(on(world, request).await.0, StatusCode::SERVICE_UNAVAILABLE);
+        assert!(keys.iter().any(Option::is_some), "one of two has some of it");
+        let error = try_back_up(&cluster, 1, "/backup", 1).await.expect_err("it is unreadable");
+        assert!(matches!(error, RepositoryError::Cluster(_)), "{error}");
     });
 }
 

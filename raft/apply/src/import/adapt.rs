@@ -259,8 +259,7 @@ fn rank_sync_records(tables: &mut dyn Writer, index: u64) -> Result<(), TableErr
 fn rebuild_global_rows(tables: &mut dyn Writer, to: Destination) -> Result<(), TableError> {
     let mut links = RowCursor::<Links>::new(&());
     while let Some((key, link)) = links.next(tables)? {
-        let former = table::get::<table::restore::FormerLinkKeys>(tables, &key)?;
-        for digest in link.secrets.digests().into_iter().chain(former.unwrap_or_default()) {
+        for digest in link.secrets.digests() {
             table::put::<LinkKeys>(tables, &(digest,), &key)?;
         }
     }

@@ -101,7 +101,6 @@ pub(crate) fn prepare(
     } else if destination.level >= feature::TRANSFER_CONTINUITY {
         continuity::record_origins(tables, tenant)?;
     }
-    crate::restore::renew_link_secrets(tables, destination.secret)?;
     let mut notes = adapt::to_destination(tables, destination)?;
     if destination.is_outdated && destination.level >= feature::PAUSED_IMPORTS {
         let paused = Integration::PAUSED_BY_IMPORT.into();

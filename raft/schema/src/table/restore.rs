@@ -3,13 +3,11 @@
 //! A restore writes these rows at any feature level: its node is alone, and raises the level when
 //! it first starts.
 
-use node_base::{ConnectorId, LinkId, NodeId, Sha256, TenantId, Timestamp, feature};
+use node_base::{ConnectorId, NodeId, TenantId, Timestamp, feature};
 use serde::{Deserialize, Serialize};
 
 use super::connector::Connectors;
-use super::link::Links;
 use super::tables;
-use crate::secret::SealedSecret;
 
 tables! {
     /// The id of each restore in this cluster's past, by the time at which it began.
@@ -31,14 +29,6 @@ tables! {
     /// When a client first proved that the data is an older copy (feature level 7). A restore, or a
     /// recovery from a rollback, removes it.
     Rollbacks(1102, "rollback"): () => Timestamp, owner Cluster, tenant_archive Omitted;
-    /// The digests of the URLs that a link had before a restore gave it new ones. They work until
-    /// the link is regenerated (feature level 7).
-    FormerLinkKeys(1180, "former_link_keys"): (TenantId, LinkId) => Vec<Sha256>,
-        owner Tenant, tenant_archive Exported, where deleted_with Links[0, 1];
-    /// The cluster's random key under `secrets.key_file`. Only an unencrypted backup has this row
-    /// (feature level 7).
-    SealedClusterKeys(1181, "sealed_cluster_key"): () => SealedSecret,
-        owner Cluster, tenant_archive Omitted;
     /// The tenants that were imported from a snapshot which may be outdated (feature level 7).
     PausedTenants(1182, "paused_tenants"): (TenantId,) => TenantPause,
         owner Tenant, tenant_archive Exported;

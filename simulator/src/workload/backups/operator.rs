@@ -25,13 +25,13 @@ use crate::workload::sample::Sample;
 const ROUNDS: u8 = 4;
 const DAMAGES_PER_ROUND: u32 = 2;
 /// A recovery key is one repeated byte. The encryption workload counts from zero.
-const FIRST_KEY: u8 = 100;
+pub(in crate::workload) const FIRST_KEY: u8 = 100;
 
-fn key(byte: u8) -> SecretKey {
+pub(in crate::workload) fn key(byte: u8) -> SecretKey {
     SecretKey::from_bytes([byte; 32])
 }
 
-fn key_with(fingerprint: &str) -> SecretKey {
+pub(in crate::workload) fn key_with(fingerprint: &str) -> SecretKey {
     let key = (0..=u8::MAX).map(key).find(|it| it.fingerprint().to_string() == fingerprint);
     key.expect("every recovery key is a repeated byte")
 }

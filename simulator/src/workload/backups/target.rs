@@ -31,7 +31,7 @@ struct State {
     listed_from: BTreeMap<PathBuf, Instant>,
 }
 
-pub(super) struct SharedTarget {
+pub(in crate::workload) struct SharedTarget {
     machine: World,
     chance: Chance,
     state: Mutex<State>,
@@ -44,7 +44,7 @@ pub(super) struct Damage {
 }
 
 impl SharedTarget {
-    pub(super) fn new(machine: World, chance: Chance) -> Self {
+    pub(in crate::workload) fn new(machine: World, chance: Chance) -> Self {
         machine.disk().create_folder(Path::new(STORAGE)).expect("the machine has no faults");
         Self { machine, chance, state: Mutex::default() }
     }

@@ -5,6 +5,7 @@
 //! | `responses.ndjson` | what the release returned for the sample |
 //! | `expiring.ndjson`, `credentials.json` | responses and tokens that hold at `written_at` |
 //! | `data/`, `backups/` | the sample's data directory and backup |
+//! | `recovery.key` | the key of that backup, after release 1.0.0 |
 //! | `encrypted/` | the same after encryption was turned on, with all its key files |
 //! | `tenant/`, `tenant.key` | the sample as a tenant archive |
 //! | `synced/`, `state.redb` | a folder of `scaidrive sync` and its state |
@@ -66,7 +67,11 @@ pub(crate) async fn write(released: &Path, archive: &Path) {
     expiring.save(&home.join("expiring.ndjson"));
     // Fails if a later step has changed a recorded response.
     recording.compare(&server, |_| true).await;
-    server.command(&["backup", "--to", &home.join("backups").display().to_string()]);
+    let backups = home.join("backups").display().to_string();
+    // Release 1.0.0 takes no recovery key here, and later ones need it.
+    if server.try_command(&["backup", "--to", &backups]).code != Some(0) {
+        server.back_up(&backups);
+    }
     server.kill();
     let with_key_file = write_encrypted(released, home).await;
     credentials["level_6"] =

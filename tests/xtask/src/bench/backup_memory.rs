@@ -36,7 +36,8 @@ pub(super) fn rows(binaries: &Path, scratch: &Path, sizes: Sizes) -> Result<Vec<
         drop(connection);
         node.stop()?;
         data::in_empty_folder(&scratch.join("copies"), |folder| {
-            let backup = peak(binaries, &source, folder, "backup --to backup")?;
+            let backup = "backup --to backup --recovery-key-file ../recovery.key";
+            let backup = peak(binaries, &source, folder, backup)?;
             fs::remove_dir_all(folder.join("backup")).map_err(Failure::file(folder))?;
             let export = format!("tenant export {tenant} --to archive --key-file key");
             let export = peak(binaries, &source, folder, &export)?;

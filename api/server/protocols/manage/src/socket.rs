@@ -41,6 +41,7 @@ use crate::state::ApiState;
 use crate::v1::{self, requester::LocalOperator};
 
 pub use antivirus::{AntivirusStatus, EnableAntivirus, NodeScanner, StartVirusScan};
+pub use api_backup::{ManualBackup, ManualReport};
 pub use api_ops::antivirus::QUEUED_MAX as SCANS_QUEUED_MAX;
 pub use api_ops::meta::table::restore::Integration;
 pub use api_types::v1::backup_restores::{
@@ -53,10 +54,7 @@ pub use api_types::v1::backups::{
 };
 pub use api_types::v1::jobs::{Job, JobStatus};
 pub use api_types::v1::lost_files::LostFileList;
-pub use backup::{
-    BackupKeys, BackupKeysRequest, BackupPin, ChunksRequest, GONE, InTarget, LOST, OmittedKeys,
-    PinRequest,
-};
+pub use backup::{BackupEvent, BackupRequest, InTarget};
 pub use backup_repair::LostBatch;
 pub use certificate::{CertificateStatus, IssuedCertificate};
 pub use clock::{ClockChange, ResetClock};
@@ -143,12 +141,7 @@ fn cluster_routes() -> Routes {
 
 fn backup_routes() -> Routes {
     Routes(Router::new())
-        .serve(endpoints::BACKUP_PIN, backup::hold)
-        .serve(endpoints::BACKUP_CLUSTER_ID, backup::cluster_id)
-        .serve(endpoints::BACKUP_KEYS, backup::keys)
-        .serve(endpoints::BACKUP_OMITTED_KEYS, backup::omitted_keys)
-        .serve(endpoints::BACKUP_TABLES, backup::tables)
-        .serve(endpoints::BACKUP_CHUNKS, backup::chunks)
+        .serve(endpoints::BACK_UP, backup::back_up)
         .serve(endpoints::BACKUP_STATUS, |State(state), ()| {
             backup_schedule::status(state, Operator)
         })

@@ -34,6 +34,10 @@ pub enum RepositoryError {
         "{target} holds backups of another cluster or tenant; choose an empty directory or prefix"
     )]
     OtherOwner { target: String },
+    #[error("{target} holds unencrypted backups; choose an empty directory")]
+    Unencrypted { target: String },
+    #[error("another backup is running in {target}")]
+    InUse { target: String },
     #[error("{target} contains no backup")]
     Empty { target: String },
     #[error("there is no backup {number} in {target}")]

@@ -28,7 +28,7 @@ pub use repository::{
     Dependent, LastCopy, Owner, PruneReport, Repository, RepositoryKey, Retention, Row, RowPage,
     Snapshot, SnapshotEntry, SnapshotInfo, SnapshotWriter, Verification, VerifyProgress,
 };
-pub use schedule::ScheduleStatus;
+pub use schedule::{ManualBackup, ManualReport, ScheduleStatus};
 pub use service::Backups;
 pub use target::Target;
 pub use targets::Targets;

@@ -7,6 +7,7 @@ use api_egress::EgressPolicy;
 use api_ops::secrets::Secrets;
 use api_ops::{Authority, OpError, Ops};
 use api_types::v1::backup_target::BackupTarget;
+use node_base::Duration;
 use node_world::Disk;
 use raft_meta::backup_target::StoredTarget;
 use raft_meta::outcome::Invalid;
@@ -19,6 +20,9 @@ use crate::targets::Targets;
 
 /// How many directories above a target are checked for a node's data.
 const DEPTH_MAX: usize = 16;
+/// How long garbage collection waits for a copy whose node has stopped.
+const PIN_SECONDS: u32 = 180;
+const PIN_RENEWAL: Duration = Duration::from_secs(30);
 
 /// The backups of a cluster. Cheap to clone.
 #[derive(Clone)]
@@ -85,6 +89,37 @@ impl Backups {
     /// If no backups are scheduled, or the target or the keys are unavailable.
     pub async fn repository(&self) -> Result<Repository, RepositoryError> {
         self.targets.repository(&self.schedule().await?.target).await
+    }
+
+    /// Runs `copy` while garbage collection deletes no chunk.
+    pub(crate) async fn pinned<T>(
+        &self,
+        copy: impl Future<Output = Result<T, RepositoryError>>,
+    ) -> Result<T, RepositoryError> {
+        let ops = &self.ops;
+        let pin = ops.backup().pin(None, PIN_SECONDS).await?;
+        let renew = async {
+            loop {
+                ops.world.sleep(PIN_RENEWAL).await;
+                if let Err(error @ OpError::Refused(_)) =
+                    ops.backup().pin(Some(pin), PIN_SECONDS).await
+                {
+                    return error;
+                }
+            }
+        };
+        let copied = tokio::select! {
+            biased;
+            copied = copy => copied,
+            error = renew => Err(error.into()),
+        };
+        if matches!(copied, Err(RepositoryError::Source(_))) {
+            // If the pin has expired, that is the cause of a deleted chunk.
+            ops.backup().pin(Some(pin), PIN_SECONDS).await?;
+        }
+        // The pin also ends by itself.
+        let _ = ops.backup().pin(Some(pin), 0).await;
+        copied
     }
 }
 

@@ -1,9 +1,8 @@
-//! The key that the backups of an unencrypted cluster keep beside them. It hides nothing, and
-//! exists so that all backups have one format.
+//! Reads the key that releases 0.4.0 to 1.0.0 kept beside the backups of an unencrypted cluster.
 
 use node_base::crypto::SecretKey;
 
-use crate::error::{Result, isolate};
+use crate::error::{RepositoryError, Result, isolate};
 use crate::repository::{Repository, RepositoryKey};
 use crate::target::Target;
 
@@ -22,15 +21,12 @@ async fn read_copy(target: &Target, folder: &str) -> Result<Option<SecretKey>> {
     let found = target.list(folder).await?.into_iter().find(|object| object.name == NAME);
     let Some(object) = found.filter(|object| object.len <= FILE_BYTES_MAX) else { return Ok(None) };
     let text = isolate(target.get_all(&path(folder), object.len).await)?;
-    // Without the title it may be a key of the operator's, which must never be deleted.
+    // Without the title it may be a key of the operator's.
     let text = text.ok().filter(|text| text.starts_with(TITLE.as_bytes()));
     Ok(text.and_then(|text| SecretKey::from_text(&text).ok()))
 }
 
 impl Repository {
-    /// The name of the file that holds the stored key.
-    pub const KEY_FILE: &'static str = NAME;
-
     /// Like [`Self::open`], and also uses the key that is stored in the target.
     ///
     /// Anybody who can write to the target can store a key and a snapshot. A caller with keys
@@ -62,27 +58,11 @@ impl Repository {
         Ok(None)
     }
 
-    /// Writes the copies of the stored key that are missing or corrupt.
-    ///
-    /// # Errors
-    /// If the target cannot be written.
-    pub async fn write_stored_key(target: &Target, key: &SecretKey) -> Result<()> {
-        target.create_folders(&["keys"]).await?;
-        for folder in FOLDERS {
-            if read_copy(target, folder).await?.is_none() {
-                let text = format!("{TITLE}\n{}\n", key.to_text());
-                target.put(&path(folder), text.into_bytes()).await?;
-            }
+    /// Refuses a target with a stored key, whose backups would seem as protected as new ones.
+    pub(crate) async fn refuse_stored_key(target: &Target) -> Result<()> {
+        match Self::stored_key(target).await? {
+            Some(_) => Err(RepositoryError::Unencrypted { target: target.location() }),
+            None => Ok(()),
         }
-        Ok(())
-    }
-
-    /// # Errors
-    /// If the target cannot be written.
-    pub async fn delete_stored_key(target: &Target) -> Result<()> {
-        for folder in FOLDERS {
-            target.delete(&path(folder)).await?;
-        }
-        Ok(())
     }
 }

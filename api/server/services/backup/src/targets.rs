@@ -1,14 +1,13 @@
 //! Opens the targets and repositories of a running node.
 
 use api_egress::{EgressClient, EgressPolicy};
+use api_ops::Ops;
 use api_ops::secrets::{Secrets, UnsealError};
-use api_ops::{OpError, Ops};
 use api_types::v1::backup_target::{BackupTarget, SecretAccessKey};
+use node_base::TenantId;
 use node_base::crypto::KeyFingerprint;
-use node_base::{TenantId, feature};
 use node_world::World;
 use raft_meta::backup_target::{S3Access, StoredTarget};
-use raft_meta::{Refusal, query};
 
 use crate::error::{RepositoryError, Result};
 use crate::repository::{Owner, Repository, RepositoryKey};
@@ -61,12 +60,6 @@ impl Targets {
             _ => {
                 let mut secret = required("secret_access_key", secret)?.to_owned();
                 if let Some(token) = token {
-                    let active = self.ops.read_local(query::level::active).await?;
-                    if active < feature::BACKUP_SESSION_TOKENS {
-                        let refusal =
-                            Refusal::LevelTooLow { needed: feature::BACKUP_SESSION_TOKENS, active };
-                        return Err(OpError::from(refusal).into());
-                    }
                     secret.extend(["\n", token]);
                 }
                 self.secrets.seal(NO_TENANT.into(), SECRET_PURPOSE, &secret).await?

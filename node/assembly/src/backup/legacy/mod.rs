@@ -1,4 +1,4 @@
-//! Reads and prunes the unencrypted backups of releases up to 0.3.0.
+//! Reads the unencrypted backups of releases up to 0.3.0.
 //!
 //! ```text
 //! DIR/00000003.backup            the third backup's manifest, which lists its files and hashes
@@ -10,7 +10,7 @@ mod manifest;
 mod pack;
 mod rows;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -41,7 +41,6 @@ pub(super) struct Folder {
     packs: BTreeMap<u32, Pack>,
     /// Empty until [`Self::load_packs`].
     pub(super) chunks: BTreeMap<Sha256, ChunkLocation>,
-    _lock: Option<Box<dyn Send + Sync>>,
 }
 
 fn file_name(number: u32, extension: &str) -> String {
@@ -65,7 +64,6 @@ impl Folder {
             unreadable: BTreeMap::new(),
             packs: BTreeMap::new(),
             chunks: BTreeMap::new(),
-            _lock: None,
         };
         folder.load()?;
         Ok(folder)
@@ -103,12 +101,6 @@ impl Folder {
                 }
             }
         }
-        Ok(())
-    }
-
-    /// Keeps a backup from pruning the folder while it is read.
-    pub(super) fn lock(&mut self) -> Result<(), BackupError> {
-        self._lock = super::lock(&self.world, &self.path)?;
         Ok(())
     }
 
@@ -154,7 +146,7 @@ impl Folder {
     }
 
     /// Includes backups whose manifest is unreadable.
-    pub(super) fn newest(&self) -> Option<u32> {
+    fn newest(&self) -> Option<u32> {
         let unreadable = self.unreadable.keys().next_back().copied();
         self.backups.last().map(|backup| backup.number).max(unreadable)
     }
@@ -195,41 +187,5 @@ impl Folder {
         let read = file.read_uncached_at(&mut bytes, at.offset);
         read.map_err(|error| damaged(&path, format!("chunk {hash} cannot be read: {error}")))?;
         if sha256(&bytes) == hash { Ok(bytes) } else { Err(corrupt_chunk(&path, hash)) }
-    }
-
-    /// Removes the oldest manifests, and then the files that no manifest references. No pack is
-    /// removed while an unreadable manifest remains, because its references are unknown.
-    pub(super) fn prune(&mut self, keep: usize) -> Result<u64, BackupError> {
-        let removed = self.backups.len().saturating_sub(keep);
-        let world = self.world.clone();
-        for backup in self.backups.drain(..removed) {
-            let path = self.path.join(file_name(backup.number, "backup"));
-            world.disk().remove(&path).map_err(disk("remove", &path))?;
-        }
-        let oldest =
-            self.backups.first().map_or(if keep == 0 { u32::MAX } else { 0 }, |it| it.number);
-        while let Some(unreadable) = self.unreadable.first_entry().filter(|it| *it.key() < oldest) {
-            let path = self.path.join(file_name(*unreadable.key(), "backup"));
-            world.disk().remove(&path).map_err(disk("remove", &path))?;
-            unreadable.remove();
-        }
-        world.disk().sync_folder(&self.path).map_err(disk("sync", &self.path))?;
-        let mut tables: BTreeSet<u32> = self.backups.iter().map(|backup| backup.number).collect();
-        tables.extend(self.unreadable.keys());
-        let listed = self.backups.iter().flat_map(|backup| &backup.packs);
-        let packs: BTreeSet<u32> = listed.map(|pack| pack.number).collect();
-        for number in self.list(&self.path.join(TABLES), "tables")? {
-            if !tables.contains(&number) {
-                let path = self.tables_path(number);
-                world.disk().remove(&path).map_err(disk("remove", &path))?;
-            }
-        }
-        for number in self.list(&self.path.join(PACKS), "pack")? {
-            if self.unreadable.is_empty() && !packs.contains(&number) {
-                let path = self.pack_path(number);
-                world.disk().remove(&path).map_err(disk("remove", &path))?;
-            }
-        }
-        Ok(removed as u64)
     }
 }

@@ -1,16 +1,15 @@
 //! An import revives no link, deletes nothing, and delivers no infected file.
 
 use node_base::{Duration, TenantId};
-use raft_meta::query::{antivirus, link, restore};
+use raft_meta::query::{antivirus, restore};
+use raft_schema::command::ItemCommand;
 use raft_schema::command::cluster::Resume;
-use raft_schema::command::{ItemCommand, TypedCommand};
-use raft_schema::stored_secrets::remove_access_keys;
 use raft_schema::table;
 use raft_schema::table::antivirus::{InfectedVersions, ScanSubject};
 use raft_schema::table::item::{ItemId, Versions};
-use raft_schema::table::link::{LinkSecrets, Links};
+use raft_schema::table::link::Links;
 use raft_schema::table::restore::Integration;
-use raft_schema::tables::{MemoryTables, Writer};
+use raft_schema::tables::MemoryTables;
 
 use super::{Cluster, prepare_as, source};
 use crate::rules::antivirus::tests::Scans;
@@ -51,31 +50,6 @@ fn an_outdated_tenant_waits_for_the_operator_and_no_other_does() {
         assert_eq!(cluster.visible::<Versions>().len(), 1);
         cluster.0.run(ann, raft_schema::Command::Item(purge)).unwrap();
     }
-}
-
-#[test]
-fn a_link_without_its_secrets_gets_new_ones_and_keeps_its_url_until_it_is_regenerated() {
-    let (fixture, mut backup) = (source().0.fixture, MemoryTables::default());
-    for (key, value) in fixture.tables.rows() {
-        let mut row = (key.to_vec(), value.to_vec());
-        if remove_access_keys(&mut row).unwrap() {
-            backup.put(&row.0, &row.1).unwrap();
-        }
-    }
-    let mut cluster = import(&backup, fixture.tenant, false);
-    cluster.0.tenant = fixture.tenant;
-    let ((_, id), renewed) = cluster.visible::<Links>().remove(0);
-    let stored = table::all::<Links>(&backup, &()).unwrap().remove(0).1.secrets;
-    assert!(stored.token != "t" && stored.signing_key != renewed.secrets.signing_key);
-    let keys = ["t", "c", &renewed.secrets.token, &renewed.secrets.short_code, &stored.token];
-    let open = |cluster: &Cluster| {
-        keys.map(|key| link::find(&cluster.0.tables, cluster.0.now, key).unwrap().is_some())
-    };
-    assert_eq!(open(&cluster), [true, true, true, true, false]);
-    let secrets = LinkSecrets { token: "u".into(), short_code: "d".into(), signing_key: [2; 32] };
-    let regenerate = raft_schema::command::link::Regenerate { link: id, secrets };
-    cluster.0.run(fixture.ann, regenerate.into_command()).unwrap();
-    assert_eq!(open(&cluster), [false; 5]);
 }
 
 #[test]

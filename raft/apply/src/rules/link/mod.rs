@@ -227,16 +227,8 @@ fn put_keys(
     Ok(())
 }
 
-fn delete_keys(
-    txn: &mut Txn<'_>,
-    link: (TenantId, LinkId),
-    secrets: &LinkSecrets,
-) -> Result<(), Abort> {
-    let former = table::get::<table::restore::FormerLinkKeys>(txn.reader(), &link)?;
-    if former.is_some() {
-        table::delete::<table::restore::FormerLinkKeys>(txn.tables, &link)?;
-    }
-    for digest in secrets.digests().into_iter().chain(former.unwrap_or_default()) {
+fn delete_keys(txn: &mut Txn<'_>, secrets: &LinkSecrets) -> Result<(), Abort> {
+    for digest in secrets.digests() {
         table::delete::<LinkKeys>(txn.tables, &(digest,))?;
     }
     Ok(())
@@ -360,7 +352,7 @@ fn regenerate(
     secrets: &LinkSecrets,
 ) -> Result<CommandOutput, Abort> {
     let (tenant, mut link) = editable(txn, id, false)?;
-    delete_keys(txn, (tenant, id), &link.secrets)?;
+    delete_keys(txn, &link.secrets)?;
     put_keys(txn, (tenant, id), secrets)?;
     link.secrets = secrets.clone();
     table::put::<Links>(txn.tables, &(tenant, id), &link)?;
@@ -449,7 +441,7 @@ fn sweep(txn: &mut Txn<'_>, key: (TenantId, LinkId), limit: u32) -> Result<Comma
         }
         if removed < limit && table::some::<LinkGrants>(txn.reader(), &key, 1)?.is_empty() {
             let LinkState { tenant, id, link, .. } = state;
-            delete_keys(txn, (tenant, id), &link.secrets)?;
+            delete_keys(txn, &link.secrets)?;
             table::delete::<LinksByTarget>(txn.tables, &(tenant, link.root, id))?;
             table::delete::<LinksByCreator>(txn.tables, &(tenant, link.creator, id))?;
             table::delete_children::<Links>(txn.tables, &key)?;

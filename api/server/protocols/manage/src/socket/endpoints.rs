@@ -21,13 +21,12 @@ use super::certificate::CertificateStatus;
 use super::clock::{ClockChange, ResetClock};
 use super::health::{StopRequest, StopVerdict};
 use super::{
-    AddUserRequest, BackupEntriesQuery, BackupEntryList, BackupKeys, BackupKeysRequest,
-    BackupMatchList, BackupMatchesQuery, BackupPin, BackupRestore, BackupRun, BackupSchedule,
-    BackupSnapshotList, BackupStatus, ChunksRequest, CreatedUser, InTarget, InTenant, Job,
-    KeyCheck, KeyRequest, LostBatch, NamedPartner, NamedUser, NewPassword, NewRole, ObjectId,
-    OmittedKeys, PatchBackupSchedule, PinRequest, QuotaList, QuotaSelector, RoleChange, Rotation,
-    ScrubRequest, ScrubStep, SetPassword, StartBackupRestore, StartBackupRun, Status, Token,
-    TokenRequest, UserLine,
+    AddUserRequest, BackupEntriesQuery, BackupEntryList, BackupMatchList, BackupMatchesQuery,
+    BackupRequest, BackupRestore, BackupRun, BackupSchedule, BackupSnapshotList, BackupStatus,
+    CreatedUser, InTarget, InTenant, Job, KeyCheck, KeyRequest, LostBatch, NamedPartner, NamedUser,
+    NewPassword, NewRole, ObjectId, PatchBackupSchedule, QuotaList, QuotaSelector, RoleChange,
+    Rotation, ScrubRequest, ScrubStep, SetPassword, StartBackupRestore, StartBackupRun, Status,
+    Token, TokenRequest, UserLine,
 };
 
 macro_rules! endpoints {
@@ -73,17 +72,8 @@ endpoints! {
     ROTATE_ROOT_KEY: POST "/encryption/rotate-root", JsonBody<KeyRequest> => Json<()>;
     REWRAP_ROOT_KEY: POST "/encryption/rewrap", JsonBody<KeyRequest> => Json<()>;
 
-    BACKUP_PIN: POST "/backup/hold", JsonBody<PinRequest> => Json<BackupPin>;
-    /// Responds with `null` if the cluster is not encrypted.
-    BACKUP_KEYS: POST "/backup/keys", JsonBody<BackupKeysRequest> => Json<Option<BackupKeys>>;
-    BACKUP_CLUSTER_ID: GET "/backup/cluster-id", () => Json<u128>;
-    BACKUP_OMITTED_KEYS: GET "/backup/omitted-keys", () => Json<Option<OmittedKeys>>;
-    /// Streams a snapshot of the metadata, as a backup stores it.
-    BACKUP_TABLES: GET "/backup/tables", () => Response;
-    /// Responds with the length and the bytes of each chunk.
-    BACKUP_CHUNKS: POST "/backup/chunks", JsonBody<ChunksRequest> => Response;
-    /// Records the time of a complete backup. The server binary adds the handler.
-    BACKUP_DONE: POST "/backup/done", () => Json<()>;
+    /// Makes one backup. The response has a line of JSON for each [`super::BackupEvent`].
+    BACK_UP: POST "/backup/run", JsonBody<BackupRequest> => Response;
     BACKUP_STATUS: GET "/backups", () => Json<BackupStatus>;
     SET_SCHEDULE: PUT "/backups/schedule", JsonBody<BackupSchedule> => Json<BackupStatus>;
     PAUSE_SCHEDULE: PATCH "/backups/schedule", JsonBody<PatchBackupSchedule> => Json<BackupStatus>;

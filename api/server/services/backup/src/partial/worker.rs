@@ -8,7 +8,7 @@ use api_ops::restore::BatchWriter;
 use api_ops::{ChunkHealth, OpError, Ops};
 use futures_util::future::BoxFuture;
 use node_base::plant::{self, Bug};
-use node_base::{Duration, Sha256, TenantId, feature};
+use node_base::{Duration, Sha256, TenantId};
 use raft_meta::command::backup::PARTIAL_RESTORE_JOB;
 use raft_meta::command::partial_restore::{ACTIONS_MAX, Action, Batch, Origin, RestoreSource};
 use raft_meta::command::{JobReport, LeaseStatus, NewChunk};
@@ -16,7 +16,6 @@ use raft_meta::outcome::Invalid;
 use raft_meta::query::partial_restore::{self as restores, moved, plan, purged};
 use raft_meta::query::{self};
 use raft_meta::table::audit::Events;
-use raft_meta::table::conflict::VersionCounters;
 use raft_meta::table::item::ItemId;
 use raft_meta::table::partial_restore::{Cursor, Issue, Selection};
 use raft_meta::{Refusal, table};
@@ -97,15 +96,6 @@ async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
         return Err(refusal("target", "was changed during the restore"));
     }
     let (selection, tenant) = (&state.selection, state.selection.tenant);
-    // An older node would overwrite a version whose number is above the current one.
-    if ops.read_linearizable(query::level::active).await? < feature::STABLE_VERSION_NUMBERS
-        && !backup.query(|it| table::some::<VersionCounters>(it, &(tenant,), 1)).await?.is_empty()
-    {
-        return Err(refusal(
-            "target",
-            "has a backup from a newer release; upgrade all nodes first",
-        ));
-    }
     let (mut number, mut cursor) = (state.batches, state.cursor);
     let mut history = Box::pin(access_history(ops, &mut backup, tenant)).await?;
     loop {

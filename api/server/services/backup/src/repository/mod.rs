@@ -90,7 +90,15 @@ async fn claim(target: &Target, owner: Owner) -> Result<()> {
     if !target.list("").await?.iter().all(|object| is_expected(&object.name)) {
         return Err(RepositoryError::NotEmpty { target: target.location() });
     }
-    Repository::adopt(target, owner).await
+    target.create_folders(&FOLDERS).await?;
+    let path = format!("{OWNER}/{}", owner.object_name());
+    target.put(&path, OWNER_TEXT.to_vec()).await?;
+    wait_until_listed(target, OWNER, [owner.object_name()].into(), PROBE_DELAY_MAX).await?;
+    let result = Repository::is_claimed(target, owner).await;
+    if matches!(result, Err(RepositoryError::OtherOwner { .. })) {
+        target.delete(&path).await?;
+    }
+    result.map(drop)
 }
 
 impl Repository {
@@ -111,25 +119,6 @@ impl Repository {
             }
         }
         Ok(repository)
-    }
-
-    /// Claims a target although it holds other files, such as the owner's unencrypted backups.
-    ///
-    /// # Errors
-    /// If the target cannot be written or has another owner.
-    pub async fn adopt(target: &Target, owner: Owner) -> Result<()> {
-        if Self::is_claimed(target, owner).await? {
-            return Ok(());
-        }
-        target.create_folders(&FOLDERS).await?;
-        let path = format!("{OWNER}/{}", owner.object_name());
-        target.put(&path, OWNER_TEXT.to_vec()).await?;
-        wait_until_listed(target, OWNER, [owner.object_name()].into(), PROBE_DELAY_MAX).await?;
-        let result = Self::is_claimed(target, owner).await;
-        if matches!(result, Err(RepositoryError::OtherOwner { .. })) {
-            target.delete(&path).await?;
-        }
-        result.map(drop)
     }
 
     /// Returns the fingerprints of the keys that have written to a target.

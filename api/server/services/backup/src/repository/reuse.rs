@@ -12,15 +12,11 @@ use super::listing::{Listing, list_committed, list_names, newest_number};
 use super::{READS_MAX, Repository, Suspects};
 use crate::error::{Result, isolate};
 
-/// This many consecutive backups with [`Verification::Rolling`] read every pack once.
-const ROLLING_PERIOD: u32 = 14;
-
 /// How much of the content that a backup reuses is read back. Corrupt chunks are copied again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verification {
     /// Detects only missing and truncated packs.
     None,
-    Rolling,
     Full,
 }
 
@@ -111,9 +107,6 @@ impl StoredChunks {
             _ if self.policy.suspects.contains(&location.pack.tag()) => true,
             _ if self.checks_interrupted && location.pack.number == self.base => true,
             Verification::None => false,
-            Verification::Rolling => {
-                location.pack.id as u32 % ROLLING_PERIOD == self.base % ROLLING_PERIOD
-            }
             Verification::Full => true,
         }
     }

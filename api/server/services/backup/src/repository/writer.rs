@@ -8,9 +8,6 @@ use bytes::Bytes;
 use node_base::{Sha256, sha256, sha256_each};
 use raft::DumpReader;
 use raft_meta::backup::{BackupChunk, needed};
-use raft_meta::secret::SealedSecret;
-use raft_meta::table::restore::SealedClusterKeys;
-use raft_meta::{MemoryTables, stored_secrets, table};
 
 use super::Repository;
 use super::format::{
@@ -83,7 +80,6 @@ pub struct SnapshotWriter {
     /// Separate packs, because metadata expires with its snapshot.
     metadata: Box<PackWriter>,
     content: Box<PackWriter>,
-    copy: DumpReader,
     tables: BlockWriter,
     chunk_index: BlockWriter,
     used: BTreeMap<Name, u64>,
@@ -93,10 +89,6 @@ pub struct SnapshotWriter {
     queue: VecDeque<BackupChunk>,
     batch: Vec<(BackupChunk, Action)>,
     done_chunks: u64,
-    omits_credentials: bool,
-    omits_access_keys: bool,
-    /// A row to add at its place in the order of keys.
-    inserted: Option<Row>,
 }
 
 impl SnapshotWriter {
@@ -114,7 +106,6 @@ impl SnapshotWriter {
             content: Box::new(PackWriter::new(target, key, stored.base, epoch)),
             repository,
             stored,
-            copy: DumpReader::default(),
             tables: BlockWriter::default(),
             chunk_index: BlockWriter::default(),
             used: BTreeMap::new(),
@@ -122,9 +113,6 @@ impl SnapshotWriter {
             queue: VecDeque::new(),
             batch: Vec::new(),
             done_chunks: 0,
-            omits_credentials: false,
-            omits_access_keys: false,
-            inserted: None,
         })
     }
 
@@ -132,42 +120,12 @@ impl SnapshotWriter {
         &self.info
     }
 
-    /// Leaves out the credentials that the snapshot itself would open.
-    pub fn omit_credentials(&mut self) {
-        self.omits_credentials = true;
-    }
-
-    /// Also leaves out the keys that open the running cluster, which needs feature level 7.
-    /// `cluster_key` is its random key, sealed with a key that no backup has.
-    ///
-    /// # Errors
-    /// If that key cannot be encoded.
-    pub fn omit_access_keys(&mut self, cluster_key: Option<&SealedSecret>) -> Result<()> {
-        self.omits_access_keys = true;
-        if let Some(sealed) = cluster_key {
-            let mut tables = MemoryTables::default();
-            table::put::<SealedClusterKeys>(&mut tables, &(), sealed)?;
-            self.inserted = tables.rows().next().map(|(key, value)| (key.to_vec(), value.to_vec()));
-        }
-        Ok(())
-    }
-
     /// Adds rows. Keys must ascend, also from call to call.
     ///
     /// # Errors
     /// If they do not, or the target fails.
     pub async fn add_rows(&mut self, rows: Vec<Row>) -> Result<()> {
-        for mut row in rows {
-            if self.omits_credentials {
-                stored_secrets::remove_unprotected(&mut row)?;
-            }
-            if self.omits_access_keys && !stored_secrets::remove_access_keys(&mut row)? {
-                continue;
-            }
-            let (key, value) = row;
-            if let Some(inserted) = self.inserted.take_if(|inserted| inserted.0 < key) {
-                self.tables.add(&mut self.metadata, inserted).await?;
-            }
+        for (key, value) in rows {
             if let Some(chunk) = needed(&key, &value)? {
                 self.info.chunks += 1;
                 self.info.chunk_bytes += u64::from(chunk.size);
@@ -182,30 +140,19 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    /// Adds the next bytes of a node's copy of all tables. `None` ends the copy.
-    ///
-    /// # Errors
-    /// If the copy is invalid or incomplete, or the target fails.
-    pub async fn add_table_bytes(&mut self, bytes: Option<&[u8]>) -> Result<()> {
-        let Some(bytes) = bytes else {
-            self.info.commands = take(&mut self.copy).end().map_err(invalid_source)?;
-            let last = Vec::from_iter(self.inserted.take());
-            return self.add_rows(last).await;
-        };
-        let rows = self.copy.feed(bytes).map_err(invalid_source)?;
-        self.add_rows(rows).await
-    }
-
-    /// Adds all rows of the cluster. The caller must keep a backup hold from before this call.
+    /// Adds all rows of the cluster. The caller must keep a garbage collection pin from before this call.
     ///
     /// # Errors
     /// If the cluster or the target fails.
     pub async fn copy_tables(&mut self, ops: &Ops) -> Result<()> {
         let mut tables = ops.backup().copy_tables().await?;
+        let mut dump = DumpReader::default();
         while let Some(bytes) = tables.next().await? {
-            self.add_table_bytes(Some(&bytes)).await?;
+            let rows = dump.feed(&bytes).map_err(invalid_source)?;
+            self.add_rows(rows).await?;
         }
-        self.add_table_bytes(None).await
+        self.info.commands = dump.end().map_err(invalid_source)?;
+        Ok(())
     }
 
     /// Processes one batch of chunks. Returns `false` if there was none left.

@@ -1,19 +1,22 @@
-//! One attempt at a run: its state, and how it commits progress and findings.
+//! One attempt at a run: its state, and where its progress and findings go.
 
 use std::collections::BTreeMap;
 
-use api_ops::OpError;
 use api_ops::jobs::HeldJob;
-use node_base::{Duration, feature};
+use api_ops::{OpError, Ops};
+use node_base::{Duration, Timestamp};
 use node_world::Instant;
 use raft_meta::command::JobReport;
 use raft_meta::command::backup::{Finding, RecordFinding, ReportProgress};
 use raft_meta::command::job::Report;
-use raft_meta::query::{self, backup};
-use raft_meta::table::backup::{BackupRecord, BackupRun, BackupSchedule, TargetState};
+use raft_meta::query::backup;
+use raft_meta::table::backup::{
+    BackupRecord, BackupRun, BackupSchedule, RunKind, RunProgress, RunTotals, TargetState,
+};
 use raft_meta::table::job::Progress;
 use raft_meta::{Reader, Refusal, TypedCommand};
 use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc::Sender;
 
 use super::verification::Tally;
 use crate::repository::Cursor;
@@ -48,10 +51,27 @@ pub(super) enum Ownership {
     Foreign,
 }
 
+/// What has started a run.
+#[derive(Clone, Copy)]
+pub(super) enum Origin<'a> {
+    /// The schedule. The cluster stores the run's progress and findings.
+    Job(&'a HeldJob),
+    /// `scaidrived backup --to`, which receives the progress. Findings last only for the attempt.
+    Command(&'a Sender<RunProgress>),
+}
+
+pub(super) struct Run {
+    pub(super) kind: RunKind,
+    pub(super) started_at: Timestamp,
+    pub(super) progress: RunProgress,
+    pub(super) totals: RunTotals,
+}
+
 pub(super) struct Attempt<'a> {
     pub(super) backups: &'a Backups,
-    pub(super) job: &'a HeldJob,
-    pub(super) run: BackupRun,
+    pub(super) ops: &'a Ops,
+    pub(super) origin: Origin<'a>,
+    pub(super) run: Run,
     pub(super) schedule: BackupSchedule,
     pub(super) target: TargetState,
     pub(super) records: BTreeMap<u32, BackupRecord>,
@@ -60,8 +80,8 @@ pub(super) struct Attempt<'a> {
     /// failed attempts, so work that is only repeated must not count.
     pub(super) has_advanced: bool,
     pub(super) is_repeating: bool,
-    /// False below `feature::BACKUP_FINDINGS`, where findings last only for this attempt.
-    pub(super) keeps_findings: bool,
+    /// The expired backups that pruning has kept, because each holds the last copy of a chunk.
+    pub(super) last_copies_kept: u64,
     /// The target of a restored cluster belongs to the old one, which may still prune it.
     pub(super) ownership: Ownership,
     pub(super) reported_at: Option<Instant>,
@@ -75,45 +95,74 @@ pub(super) fn give_up(message: String) -> JobReport {
 }
 
 impl<'a> Attempt<'a> {
-    pub(super) async fn load(backups: &'a Backups, job: &'a HeldJob) -> Result<Self, OpError> {
-        let checkpoint = job.read().await?.checkpoint;
-        let read = |tables: &dyn Reader| {
-            let found = backup::current_run(tables)?.zip(backup::schedule(tables)?);
-            let level = query::level::active(tables)?;
-            Ok((found, backup::target_state(tables)?, backup::records(tables)?, level))
+    pub(super) fn new(
+        backups: &'a Backups,
+        origin: Origin<'a>,
+        run: Run,
+        schedule: BackupSchedule,
+    ) -> Self {
+        let ops = match origin {
+            Origin::Job(job) => &job.ops,
+            Origin::Command(_) => &backups.ops,
         };
-        let (found, target, records, level) = job.ops.read_linearizable(read).await?;
-        let found = found.filter(|((_, run), _)| run.job == job.lease.job);
-        let ((_, run), schedule) = found.ok_or(Refusal::LeaseLost)?;
-        Ok(Self {
-            paced: (job.ops.world.now(), run.progress.copied_bytes + run.progress.verified_bytes),
-            checkpoint: postcard::from_bytes(&checkpoint).unwrap_or_default(),
-            keeps_findings: level >= feature::BACKUP_FINDINGS,
+        Self {
+            paced: (ops.world.now(), run.progress.copied_bytes + run.progress.verified_bytes),
+            target: TargetState::default(),
+            records: BTreeMap::new(),
+            checkpoint: Checkpoint::default(),
             has_advanced: false,
             is_repeating: false,
+            last_copies_kept: 0,
             ownership: Ownership::Own,
             reported_at: None,
             sequence: 0,
             backups,
-            job,
+            ops,
+            origin,
             run,
             schedule,
+        }
+    }
+
+    /// Continues the run of a job.
+    pub(super) async fn load(backups: &'a Backups, job: &'a HeldJob) -> Result<Self, OpError> {
+        let checkpoint = job.read().await?.checkpoint;
+        let read = |tables: &dyn Reader| {
+            let found = backup::current_run(tables)?.zip(backup::schedule(tables)?);
+            Ok((found, backup::target_state(tables)?, backup::records(tables)?))
+        };
+        let (found, target, records) = job.ops.read_linearizable(read).await?;
+        let found = found.filter(|((_, run), _)| run.job == job.lease.job);
+        let ((_, run), schedule) = found.ok_or(Refusal::LeaseLost)?;
+        let BackupRun { kind, started_at, progress, totals, .. } = run;
+        let run = Run { kind, started_at, progress, totals };
+        Ok(Self {
+            checkpoint: postcard::from_bytes(&checkpoint).unwrap_or_default(),
             target,
             records,
+            ..Self::new(backups, Origin::Job(job), run, schedule)
         })
+    }
+
+    pub(super) fn is_scheduled(&self) -> bool {
+        matches!(self.origin, Origin::Job(_))
     }
 
     /// Reports progress when it is due, and waits as long as the rate limit requires.
     pub(super) async fn pace(&mut self) -> Result<(), OpError> {
-        let ops = &self.job.ops;
+        let ops = self.ops;
         let bytes = self.run.progress.copied_bytes + self.run.progress.verified_bytes;
         let (since, sent) = (self.paced.0, bytes.saturating_sub(self.paced.1));
         loop {
             if self.reported_at.is_none_or(|at| ops.world.now().since(at) >= REPORT_EVERY) {
                 self.report().await?;
             }
-            let schedule = ops.read_local(backup::schedule).await?;
-            let rate = schedule.and_then(|schedule| schedule.policy.bytes_per_second_max);
+            let rate = if self.is_scheduled() {
+                let schedule = ops.read_local(backup::schedule).await?;
+                schedule.and_then(|schedule| schedule.policy.bytes_per_second_max)
+            } else {
+                self.schedule.policy.bytes_per_second_max
+            };
             let micros = rate.and_then(|rate| sent.saturating_mul(1_000_000).checked_div(rate));
             let now = ops.world.now();
             let left = Duration::from_micros(micros.unwrap_or(0)).saturating_sub(now.since(since));
@@ -125,21 +174,32 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    /// Commits the progress. It fails if the run was cancelled or taken over.
+    /// Reports the progress. It fails if the run was cancelled or taken over.
     pub(super) async fn report(&mut self) -> Result<(), OpError> {
-        let (lease, progress) = (self.job.lease, self.run.progress);
-        commit(self.job, ReportProgress { lease, progress: Box::new(progress) }).await?;
+        match self.origin {
+            Origin::Job(job) => self.commit_progress(job).await?,
+            Origin::Command(sender) => {
+                // A slow reader misses a report, and does not delay the backup.
+                let _ = sender.try_send(self.run.progress);
+            }
+        }
+        (self.has_advanced, self.reported_at) = (false, Some(self.ops.world.now()));
+        Ok(())
+    }
+
+    async fn commit_progress(&self, job: &HeldJob) -> Result<(), OpError> {
+        let (lease, progress) = (job.lease, self.run.progress);
+        commit(job, ReportProgress { lease, progress: Box::new(progress) }).await?;
         if self.has_advanced {
             let checkpoint = postcard::to_stdvec(&self.checkpoint).expect("it is plain data");
             let progress = Progress { done: progress.done_bytes, total: Some(progress.bytes) };
             let report = JobReport::Checkpoint { checkpoint, progress };
-            match commit(self.job, Report { lease, report }).await {
+            match commit(job, Report { lease, report }).await {
                 // With many thousands of backups it is too large, and the run cannot be resumed.
                 Err(OpError::Refused(Refusal::Invalid { .. })) => {}
                 result => result?,
             }
         }
-        (self.has_advanced, self.reported_at) = (false, Some(self.job.ops.world.now()));
         Ok(())
     }
 
@@ -154,12 +214,13 @@ impl<'a> Attempt<'a> {
             }
             Finding::Totals(_) => true,
         };
-        if !is_new || !self.keeps_findings {
+        let Origin::Job(job) = self.origin else { return Ok(()) };
+        if !is_new {
             return Ok(());
         }
         self.sequence += 1;
-        let (lease, sequence) = (self.job.lease, self.sequence);
-        commit(self.job, RecordFinding { lease, sequence, finding: Box::new(finding) }).await
+        let (lease, sequence) = (job.lease, self.sequence);
+        commit(job, RecordFinding { lease, sequence, finding: Box::new(finding) }).await
     }
 
     pub(super) async fn record_totals(&mut self) -> Result<(), OpError> {

@@ -1,9 +1,10 @@
-//! Scheduled backups: saving the schedule, and the job that runs it.
+//! Backups of the cluster: saving the schedule, the job that runs it, and a run without one.
 //!
 //! Only saving a new location claims it. A run refuses a location without that claim, so it never
 //! starts a second series on another node's local disk or below an empty mount point.
 
 mod attempt;
+mod manual;
 mod pruning;
 mod recovery_key;
 mod verification;
@@ -15,20 +16,21 @@ use std::path::PathBuf;
 
 use api_ops::{Authority, Call, OpError};
 use api_types::v1::backup_target::BackupTarget;
+use node_base::Timestamp;
 use node_base::crypto::{KeyFingerprint, SecretKey};
-use node_base::{Timestamp, feature};
 use raft_meta::backup_target::StoredTarget;
-use raft_meta::command::backup::{SetSchedule, SetScheduleWithPeriod};
+use raft_meta::command::backup::SetScheduleWithPeriod;
 use raft_meta::query::{self, backup, restore};
 use raft_meta::table::backup::{
     BackupDamage, BackupPolicy, BackupRecord, BackupRun, BackupSchedule, TargetState,
 };
-use raft_meta::{Reader, Refusal, TableError};
+use raft_meta::{Reader, TableError};
 
 use crate::error::RepositoryError;
 use crate::repository::{Repository, SnapshotEntry};
 use crate::service::{Backups, invalid};
 
+pub use manual::{ManualBackup, ManualReport};
 pub(crate) use worker::BackupWorker;
 
 /// The schedule and its runs at one log index.
@@ -57,6 +59,25 @@ fn read_status(tables: &dyn Reader) -> Result<ScheduleStatus, TableError> {
 
 fn disappearance(target: &StoredTarget) -> BackupDamage {
     BackupDamage { chunks: 0, reason: format!("it has disappeared from {}", target.location) }
+}
+
+/// Returns `given` if the cluster, whose recovery key is `root`, has none yet.
+fn key_to_adopt(
+    root: Option<KeyFingerprint>,
+    given: Option<SecretKey>,
+) -> Result<Option<SecretKey>, OpError> {
+    match (root, given) {
+        (None, None) => {
+            let reason = "is required: backups are encrypted, and this cluster has no key yet";
+            Err(invalid("recovery_key", reason))
+        }
+        (None, given) => Ok(given),
+        (Some(root), Some(key)) if key.fingerprint() != root => {
+            let reason = format!("the cluster already has the key {root}; omit this one");
+            Err(invalid("recovery_key", reason))
+        }
+        (Some(_), _) => Ok(None),
+    }
 }
 
 impl Backups {
@@ -113,26 +134,7 @@ impl Backups {
             self.status(authority).await?;
         policy.check()?;
         BackupPolicy::check_period(verification_days)?;
-        let active = self.ops.read_local(query::level::active).await?;
-        let needed = if verification_days.is_some() {
-            feature::BACKUP_FINDINGS
-        } else {
-            feature::SCHEDULED_BACKUPS
-        };
-        if active < needed {
-            return Err(Refusal::LevelTooLow { needed, active }.into());
-        }
-        match (root, &recovery_key) {
-            (None, None) => {
-                let reason = "is required: backups are encrypted, and this cluster has no key yet";
-                return Err(invalid("recovery_key", reason));
-            }
-            (Some(root), Some(key)) if key.fingerprint() != root => {
-                let reason = format!("the cluster already has the key {root}; omit this one");
-                return Err(invalid("recovery_key", reason));
-            }
-            _ => {}
-        }
+        let new_key = key_to_adopt(root, recovery_key)?;
         let target = self.seal_target(target, old.as_ref().map(|old| &old.target)).await?;
         let is_new = !old.is_some_and(|old| old.is_at(&target));
         if !is_new {
@@ -148,16 +150,15 @@ impl Backups {
             return Err(invalid("location", reason));
         }
         let opened = self.targets.open(&target).await?;
-        if is_new && Repository::stored_key(&opened).await?.is_some() {
-            let reason = "holds unencrypted backups of `backup --to`; choose an empty directory";
-            return Err(invalid("location", reason));
+        if is_new {
+            Repository::refuse_stored_key(&opened).await?;
         }
         match Box::pin(Repository::probe(&opened, self.targets.owner(None).await?)).await {
             // A shorter retention is the remedy for a full target.
             Err(RepositoryError::Full { .. }) if !is_new => {}
             result => result?,
         }
-        if let Some(key) = recovery_key.filter(|_| root.is_none()) {
+        if let Some(key) = new_key {
             // The request's idempotency key belongs to the second command.
             let plain;
             let unkeyed = match authority {
@@ -168,9 +169,6 @@ impl Backups {
                 Authority::Operator => Authority::Operator,
             };
             Box::pin(self.ops.keys().create_backup_root(unkeyed, key)).await?;
-        }
-        if active < feature::BACKUP_FINDINGS {
-            return self.ops.propose_as(authority, SetSchedule { target, policy }).await;
         }
         let command = SetScheduleWithPeriod { target, policy, days: verification_days };
         self.ops.propose_as(authority, command).await

@@ -3,7 +3,7 @@
 use raft_meta::command::JobReport;
 use raft_meta::command::backup::Finding;
 use raft_meta::query::{backup, chunk, clock};
-use raft_meta::table::backup::{BackupRecord, RunKind};
+use raft_meta::table::backup::{BackupPolicy, BackupRecord, RunKind};
 
 use super::attempt::{Attempt, give_up};
 use crate::error::{RepositoryError, Result};
@@ -13,17 +13,16 @@ use crate::service::Backups;
 /// The lost chunks that pruning holds in memory. With more, it keeps backups as a precaution.
 const LOST_CHUNKS_MAX: usize = 100_000;
 
-impl Backups {
-    async fn retention(&self) -> Result<Retention> {
-        let policy = self.schedule().await?.policy;
-        Ok(Retention {
-            last: policy.keep_last,
-            daily: policy.keep_daily,
-            weekly: policy.keep_weekly,
-            monthly: policy.keep_monthly,
-        })
+fn retention_of(policy: BackupPolicy) -> Retention {
+    Retention {
+        last: policy.keep_last,
+        daily: policy.keep_daily,
+        weekly: policy.keep_weekly,
+        monthly: policy.keep_monthly,
     }
+}
 
+impl Backups {
     async fn known_damage(&self, suspects: Option<Suspects>) -> Result<KnownDamage> {
         let page = self.ops.read_linearizable(|it| chunk::lost(it, None, LOST_CHUNKS_MAX)).await?;
         let referenced = page.chunks.into_iter().filter(|(.., row)| row.references > 0);
@@ -37,7 +36,8 @@ impl Backups {
     /// If no backups are scheduled, or the target or the keys are unavailable.
     pub async fn last_copies(&self) -> Result<Vec<LastCopy>> {
         let repository = Box::pin(self.repository()).await?;
-        let (owner, retention) = (self.targets.owner(None).await?, self.retention().await?);
+        let owner = self.targets.owner(None).await?;
+        let retention = retention_of(self.schedule().await?.policy);
         let records = self.ops.read_linearizable(backup::records).await?;
         let suspects = self.ops.read_local(backup::target_state).await?.suspects;
         let mut expired = Box::pin(repository.expired(owner, retention, &records)).await?;
@@ -62,7 +62,7 @@ impl Attempt<'_> {
 
     /// Applies the retention as part of a backup, unless the clock or a restore forbids it.
     pub(super) async fn prune_if_safe(&mut self) -> Result<JobReport> {
-        let (ops, now) = (&self.job.ops, self.job.ops.world.wall());
+        let (ops, now) = (self.ops, self.ops.world.wall());
         if ops.read_linearizable(move |tables| clock::problem(tables, now)).await?.is_some() {
             return Ok(JobReport::Succeeded);
         }
@@ -73,7 +73,7 @@ impl Attempt<'_> {
     async fn prune(&mut self) -> Result<Option<JobReport>> {
         self.run.totals.is_pruning = true;
         self.record_totals().await?;
-        let result = match self.job.ops.read_linearizable(backup::is_restoring).await? {
+        let result = match self.ops.read_linearizable(backup::is_restoring).await? {
             true => Ok(None),
             false => Box::pin(self.delete_expired()).await.map(Some),
         };
@@ -89,8 +89,12 @@ impl Attempt<'_> {
             plan.expired.insert(number);
         } else {
             // The retention may have been extended while the backup ran.
-            let retention = self.backups.retention().await?;
-            plan.expired = repository.expired(owner, retention, &self.records).await?;
+            let policy = if self.is_scheduled() {
+                self.backups.schedule().await?.policy
+            } else {
+                self.schedule.policy
+            };
+            plan.expired = repository.expired(owner, retention_of(policy), &self.records).await?;
         }
         plan.known = self.records.iter().filter(|it| !it.1.is_expired).map(|it| *it.0).collect();
         if self.run.kind == RunKind::Prune {
@@ -103,15 +107,17 @@ impl Attempt<'_> {
         let repository = self.backups.targets.repository(&self.schedule.target).await?;
         let mut plan = Box::pin(self.plan(&repository)).await?;
         // Until the first backup has ended, a target may have damage that no run has looked for.
-        let is_recorded = self.keeps_findings && self.target.turn > 0;
+        let is_recorded = self.is_scheduled() && self.target.turn > 0;
         let suspects =
             is_recorded.then(|| &self.target.suspects | &self.checkpoint.cursor.suspects);
         let damage = self.backups.known_damage(suspects).await?;
+        self.last_copies_kept = 0;
         for kept in Box::pin(repository.keep_last_copies(&mut plan.expired, &damage)).await? {
             if matches!(self.run.kind, RunKind::Delete(_)) {
                 return Ok(give_up(kept.to_string()));
             }
             tracing::warn!(backup = kept.number, reason = %kept, "an expired backup is kept");
+            self.last_copies_kept += 1;
         }
         repository.keep_last_uploads(&mut plan, &damage).await?;
         // If the lease still holds, the plan is for this location, and no later run has begun.

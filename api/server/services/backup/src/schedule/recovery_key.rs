@@ -1,12 +1,12 @@
-//! Keeps the scheduled backups readable with the current recovery key alone.
+//! Keeps the backups readable with the current recovery key alone.
 
 use api_ops::OpError;
-use node_base::{Duration, feature};
-use raft_meta::Reader;
+use node_base::Duration;
 use raft_meta::backup_target::StoredTarget;
 use raft_meta::command::backup::RecordStoredKey;
-use raft_meta::query::{self, backup};
+use raft_meta::query::backup;
 
+use super::attempt::Attempt;
 use crate::error::Result;
 use crate::repository::Repository;
 use crate::service::Backups;
@@ -42,18 +42,26 @@ impl Backups {
         }
     }
 
-    /// Checks and rewrites the key objects of a target that this cluster has claimed.
-    pub(super) async fn store_keys_in(&self, target: &StoredTarget) -> Result<()> {
+    /// Checks and rewrites the key objects in the target of the schedule, and records their key.
+    async fn store_keys_in(&self, target: &StoredTarget) -> Result<()> {
         let repository = Box::pin(self.targets.repository(target)).await?;
         Box::pin(repository.store_keys()).await?;
         let key = repository.newest_key()?.fingerprint;
-        let is_new = move |tables: &dyn Reader| {
-            let is_recorded = backup::target_state(tables)?.stored_key == Some(key);
-            Ok(!is_recorded && query::level::active(tables)? >= feature::BACKUP_FINDINGS)
-        };
-        if self.ops.read_local(is_new).await? {
+        if self.ops.read_local(backup::target_state).await?.stored_key != Some(key) {
             self.ops.propose_as_node(RecordStoredKey { key }).await?;
         }
         Ok(())
+    }
+}
+
+impl Attempt<'_> {
+    /// Checks and rewrites the key objects in the run's target.
+    pub(super) async fn store_keys(&self) -> Result<()> {
+        let (backups, target) = (self.backups, &self.schedule.target);
+        if self.is_scheduled() {
+            return Box::pin(backups.store_keys_in(target)).await;
+        }
+        let repository = Box::pin(backups.targets.repository(target)).await?;
+        Box::pin(repository.store_keys()).await
     }
 }

@@ -25,16 +25,18 @@ pub(super) struct Tally {
     incomplete: Option<(u32, u64)>,
 }
 
-impl Tally {
-    pub(super) fn damage_message(&self, ownership: Ownership) -> Option<String> {
-        let named: Vec<_> = self.damaged.iter().take(NAMED_MAX).map(u32::to_string).collect();
-        let subject = match (self.damaged.len(), named.join(", ")) {
+impl Attempt<'_> {
+    pub(super) fn damage_message(&self) -> Option<String> {
+        let tally = &self.checkpoint.tally;
+        let named: Vec<_> = tally.damaged.iter().take(NAMED_MAX).map(u32::to_string).collect();
+        let subject = match (tally.damaged.len(), named.join(", ")) {
             (0, _) => return None,
             (1, number) => format!("backup {number} is"),
             (..=NAMED_MAX, numbers) => format!("backups {numbers} are"),
             (count, numbers) => format!("backups {numbers} and {} more are", count - NAMED_MAX),
         };
-        let advice = match ownership {
+        let advice = match self.ownership {
+            Ownership::Own if !self.is_scheduled() => "run the command again with --repair",
             Ownership::Own => {
                 "repair what the cluster still has with `scaidrived backup run`; `scaidrived \
                  backup delete` removes what stays damaged"
@@ -44,15 +46,13 @@ impl Tally {
                  wrote these backups can repair or delete them"
             }
         };
-        Some(format!("{subject} damaged ({}); check the storage, and {advice}", self.reason))
+        Some(format!("{subject} damaged ({}); check the storage, and {advice}", tally.reason))
     }
-}
 
-impl Attempt<'_> {
     /// Returns how much of the retained backups a backup run reads.
     pub(super) async fn coverage(&self) -> Result<Coverage> {
         // Leaving a target discards its findings, so the backups in a new one may be damaged.
-        if self.keeps_findings && self.target.turn == 0 {
+        if self.target.turn == 0 {
             let repository = self.backups.targets.repository(&self.schedule.target).await?;
             let entries = repository.list().await?;
             if entries.iter().any(|entry| !self.records.contains_key(&entry.number)) {
@@ -71,12 +71,9 @@ impl Attempt<'_> {
             VerificationMode::Full => Coverage::All,
             VerificationMode::Rolling => {
                 let minutes = self.target.verification_days(&self.schedule.target) * DAY_MINUTES;
-                let by_time =
-                    self.run.started_at.millis() / 60_000 / i64::from(policy.interval_minutes);
-                let turn = if self.keeps_findings { self.target.turn } else { by_time as u32 };
                 match minutes / policy.interval_minutes {
                     0 | 1 => Coverage::All,
-                    period => Coverage::Slice { turn, period },
+                    period => Coverage::Slice { turn: self.target.turn, period },
                 }
             }
         }
@@ -91,7 +88,7 @@ impl Attempt<'_> {
         }
         Box::pin(self.check(number, Coverage::All)).await?;
         let (tally, target) = (&self.checkpoint.tally, self.schedule.target.location.clone());
-        match (tally.damage_message(self.ownership), tally.incomplete, number) {
+        match (self.damage_message(), tally.incomplete, number) {
             (Some(message), ..) => Ok(give_up(message)),
             (_, Some((number, lost)), _) => Ok(give_up(format!(
                 "backup {number} lacks {lost} chunks that the cluster had lost; once a later \

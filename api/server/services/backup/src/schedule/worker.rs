@@ -1,4 +1,4 @@
-//! The job that makes, verifies or deletes backups.
+//! The job that makes, verifies or deletes backups, and the steps of every backup.
 //!
 //! One step is one attempt. The next attempt reuses what is in the target, and continues a
 //! verification from its checkpoint. Progress reports carry the lease, so a replaced holder stops
@@ -78,14 +78,15 @@ impl Attempt<'_> {
         JobReport::Failed { message, is_retryable: error.is_transient() }
     }
 
-    async fn back_up(&mut self) -> Result<JobReport> {
+    /// Stores a backup, verifies it, and prunes.
+    pub(super) async fn back_up(&mut self) -> Result<JobReport> {
         if let Some(reason) = self.backups.missing_claim(&self.schedule.target).await? {
             return Ok(give_up(reason));
         }
         let coverage = Box::pin(self.coverage()).await?;
         if self.run.progress.snapshot.is_none() {
             let mut stored = Box::pin(self.store(coverage)).await;
-            if matches!(stored, Err(RepositoryError::Full { .. })) && self.keeps_findings {
+            if matches!(stored, Err(RepositoryError::Full { .. })) {
                 let freed = self.run.totals.freed_bytes;
                 self.prune_if_safe().await?;
                 if self.run.totals.freed_bytes > freed {
@@ -100,11 +101,11 @@ impl Attempt<'_> {
         }
         self.report().await?;
         // The root key may have been replaced during the run.
-        Box::pin(self.backups.store_keys_in(&self.schedule.target)).await?;
+        Box::pin(self.store_keys()).await?;
         Box::pin(self.check(None, coverage)).await?;
         let (tally, progress) = (&self.checkpoint.tally, self.run.progress);
         if progress.snapshot.is_some_and(|(number, _)| tally.damaged.contains(&number))
-            && let Some(message) = tally.damage_message(self.ownership)
+            && let Some(message) = self.damage_message()
         {
             return Ok(give_up(message));
         }
@@ -121,7 +122,7 @@ impl Attempt<'_> {
     }
 
     async fn store(&mut self, coverage: Coverage) -> Result<()> {
-        Box::pin(self.backups.store_keys_in(&self.schedule.target)).await?;
+        Box::pin(self.store_keys()).await?;
         // First, so that the new backup replaces what is corrupt.
         match Box::pin(self.read_packs(None, coverage)).await {
             Err(error @ (RepositoryError::Io { .. } | RepositoryError::Denied { .. })) => {
@@ -129,7 +130,7 @@ impl Attempt<'_> {
             }
             result => drop(result?),
         }
-        // This takes the garbage collection pin, which must precede the metadata snapshot.
+        // The garbage collection pin must precede the metadata snapshot. A job's report takes it.
         self.note_written(&SnapshotInfo::default());
         self.reported_at = None;
         self.pace().await?;
@@ -141,7 +142,10 @@ impl Attempt<'_> {
             upload_epoch: self.target.upload_epoch,
         };
         let mut writer = Box::pin(repository.begin_with(owner, policy)).await?;
-        if let Err(error) = Box::pin(self.copy(&mut writer)).await {
+        let (backups, is_pinned) = (self.backups, self.is_scheduled());
+        let copy = Box::pin(self.copy(&mut writer));
+        let copied = if is_pinned { copy.await } else { Box::pin(backups.pinned(copy)).await };
+        if let Err(error) = copied {
             Box::pin(writer.abort()).await;
             return Err(error);
         }
@@ -158,7 +162,7 @@ impl Attempt<'_> {
     }
 
     async fn copy(&mut self, writer: &mut SnapshotWriter) -> Result<()> {
-        let ops = &self.job.ops;
+        let ops = self.ops;
         writer.copy_tables(ops).await?;
         self.reported_at = None;
         let (mut has_more, mut retries) = (true, 0);

@@ -1,8 +1,8 @@
 //! Writes one snapshot of a tenant. A repeated attempt reuses the content in the archive.
 
 use api_ops::{Authority, OpError};
+use node_base::TenantId;
 use node_base::crypto::SecretKey;
-use node_base::{Duration, TenantId};
 use raft_meta::backup_target::StoredTarget;
 use raft_meta::command::LeaseStatus;
 use raft_meta::command::transfer::{FinishExport, StartExport, StartLossyExport};
@@ -20,9 +20,6 @@ use super::{Attempt, Transfers, inherit_suspension, note_unreadable, refusal, se
 use crate::error::Result;
 use crate::{BackupTarget, Repository, Retention, SnapshotWriter, Verification};
 
-/// How long garbage collection waits for an export whose node has stopped.
-const HOLD_SECONDS: u32 = 180;
-const HOLD_RENEWAL: Duration = Duration::from_secs(30);
 /// An import may still read an older one.
 const SNAPSHOTS_KEPT: u32 = 3;
 
@@ -77,24 +74,8 @@ impl Attempt<'_> {
         }
         // Any export may be the last, after which the source can no longer replace a corrupt chunk.
         let mut writer = Box::pin(self.repository.begin(owner, Verification::Full)).await?;
-        let hold = ops.backup().pin(None, HOLD_SECONDS).await?;
-        let renew = async {
-            loop {
-                targets.world.sleep(HOLD_RENEWAL).await;
-                if let Err(error @ OpError::Refused(_)) =
-                    ops.backup().pin(Some(hold), HOLD_SECONDS).await
-                {
-                    return error;
-                }
-            }
-        };
-        let copied = tokio::select! {
-            biased;
-            copied = Box::pin(self.copy(&mut writer)) => copied,
-            error = renew => Err(error.into()),
-        };
-        // The hold also ends by itself.
-        let _ = ops.backup().pin(Some(hold), 0).await;
+        let backups = self.backups;
+        let copied = Box::pin(backups.pinned(Box::pin(self.copy(&mut writer)))).await;
         let (rows, notes) = match copied {
             Ok(copied) => copied,
             Err(error) => {

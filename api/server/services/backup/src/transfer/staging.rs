@@ -2,7 +2,6 @@
 //! there.
 
 use api_ops::{OpError, Ops};
-use node_base::feature;
 use node_world::World;
 use raft::ScratchTables;
 use raft_meta::archive::{
@@ -12,7 +11,6 @@ use raft_meta::table::cluster::Clusters;
 use raft_meta::table::identity::Grants;
 use raft_meta::table::job::StagingLayers;
 use raft_meta::table::people::{AccountStatus, Partners, Tenants};
-use raft_meta::table::restore::SealedClusterKeys;
 use raft_meta::table::{self, Table};
 use raft_meta::{Writer, hidden, query};
 
@@ -96,17 +94,13 @@ impl Attempt<'_> {
         let cluster = read_table::<Clusters>(snapshot).await?.pop();
         let mut ranges = archive::ranges(tenant);
         // A backup's sign-ins may have ended since.
-        if cluster.is_none() && level >= feature::TRANSFER_CONTINUITY {
+        if cluster.is_none() {
             ranges.push(archive::range_of::<Grants>(&()));
         }
         let tenants = read_table::<Tenants>(snapshot).await?;
         let is_outdated = cluster.is_some()
             || tenants.iter().any(|(_, row)| row.account_status == AccountStatus::Active);
-        let sealed = read_table::<SealedClusterKeys>(snapshot).await?.pop();
-        let key = sealed
-            .and_then(|((), sealed)| targets.secrets.unseal_cluster_key(&sealed))
-            .or(cluster.map(|((), row)| row.cursor_key))
-            .unwrap_or_else(|| secrets_key(&self.key));
+        let key = cluster.map_or_else(|| secrets_key(&self.key), |((), row)| row.cursor_key);
         let roots = self.repository.credential_keys();
         let layers = read_small(snapshot, archive::range_of::<StagingLayers>(&())).await?;
         ranges.extend(TenantRows::layer_ranges(&layers)?);

@@ -187,16 +187,21 @@ impl<'a> Run<'a> {
         self.move_user();
         let (node, files) = (self.servers.running().first().copied().unwrap_or(1), self.files);
         let backup = self.servers.home.join("backup");
-        let path = &*backup.to_string_lossy();
+        let key = self.servers.home.join("recovery.key");
+        let (path, key) = (&*backup.to_string_lossy(), &*key.to_string_lossy());
         let mut run = |name, node, words: &[&str]| {
             self.step(name, |servers, _| servers.run(node, words).map(drop))
         };
-        run("backup", Some(node), &["backup", "--to", path])?;
-        let verified = run("verify", None, &["restore", "--from", path, "--verify"]);
+        run("backup", Some(node), &["backup", "--to", path, "--recovery-key-file", key])?;
+        let verified = run(
+            "verify",
+            None,
+            &["restore", "--from", path, "--recovery-key-file", key, "--verify"],
+        );
         self.user = None;
         self.servers.delete_all()?;
         self.step("restore", |servers, owner| {
-            servers.create(RESTORED, &["restore", "--from", path])?;
+            servers.create(RESTORED, &["restore", "--from", path, "--recovery-key-file", key])?;
             servers.serve(RESTORED)?;
             owner.token = servers.token(RESTORED, "owner")?;
             wait_for_last_file(servers, RESTORED, owner, files)

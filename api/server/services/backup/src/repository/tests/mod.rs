@@ -214,14 +214,10 @@ fn damage_to_any_object_is_detected_and_the_next_backup_is_intact() {
 }
 
 #[test]
-fn rolling_verification_reads_everything_once_and_sparse_packs_expire() {
+fn sparse_packs_expire_and_supply_what_the_cluster_has_lost() {
     run(1, async |world| {
-        let (repository, mut verified) = (open(&world, &[1]).await, 0);
-        for _ in 0..=14 {
-            let writer = write(&repository, 0..40, Verification::Rolling).await.unwrap();
-            verified += writer.finish().await.unwrap().verified_bytes;
-        }
-        assert_eq!(verified, 40 * 96);
+        let repository = open(&world, &[1]).await;
+        back_up(&repository, 0..40).await.unwrap();
         back_up_and_prune(&repository, 0..1).await.unwrap();
         // The cluster has lost both chunks, and the sparse pack has one of them.
         let mut writer = repository.begin(OWNER, Verification::None).await.unwrap();
@@ -229,7 +225,7 @@ fn rolling_verification_reads_everything_once_and_sparse_packs_expire() {
         assert_eq!(writer.next_chunks().await.unwrap().unwrap().len(), 2);
         writer.add_chunks(vec![CopiedChunk::Lost; 2]).await.unwrap();
         assert_eq!(writer.finish().await.unwrap().lost_chunks, 1);
-        assert_eq!(repository.prune(OWNER, ONE).await.unwrap().kept, [16, 17]);
+        assert_eq!(repository.prune(OWNER, ONE).await.unwrap().kept, [2, 3]);
         assert_eq!(back_up(&repository, 0..1).await.unwrap().copied_chunks, 0);
         assert!(repository.prune(OWNER, ONE).await.unwrap().stored_bytes < 1_000);
     });
