@@ -19,6 +19,7 @@ mod desktop_text;
 mod features;
 mod fences;
 mod finding;
+mod gate;
 mod handlers;
 mod heads;
 mod install;

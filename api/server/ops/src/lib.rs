@@ -56,6 +56,7 @@ pub mod restore;
 pub mod returned_drive;
 mod scrub;
 pub mod secrets;
+pub mod sequences;
 mod settings;
 mod state;
 mod thread_safe;

@@ -25,6 +25,7 @@ use super::check::needed_shards;
 use super::{ChunkHealth, LossOps, Record, examine};
 use crate::call::Call;
 use crate::error::OpError;
+use crate::gate::exempt;
 
 /// The chunks that one command declares are read if they have at most this size together. That
 /// covers a file of one chunk, which is not read back when its upload completes.
@@ -74,8 +75,13 @@ impl LossOps<'_> {
     }
 
     async fn find_unreadable(self, records: &[Record]) -> Vec<Record> {
-        let reads = self.ops.store.get_verified(records.iter().map(|it| it.key).collect()).await;
-        records.iter().zip(reads).filter(|(_, read)| read.is_err()).map(|(it, _)| *it).collect()
+        let reads = exempt::are_readable(self.ops, records.iter().map(|it| it.key).collect()).await;
+        records
+            .iter()
+            .zip(reads)
+            .filter(|(_, is_readable)| !is_readable)
+            .map(|(it, _)| *it)
+            .collect()
     }
 
     /// Writes copies of its own, because an upload that fails deletes those that it has written.

@@ -226,23 +226,17 @@ pub fn invalid_query(field: &str, message: &str) -> ApiError {
     ApiError::invalid("query", &[field], message)
 }
 
-pub enum FormError {
-    /// The body is too large or incomplete.
-    Body(ApiError),
-    /// The body is not a form, or a field is missing or repeated.
-    Shape,
-}
-
-/// Reads a URL-encoded form.
+/// Reads a URL-encoded form. Returns `None` if the body is not a form, or if a field is missing or
+/// repeated. Fails if the body is too large or incomplete.
 pub async fn read_form<T: DeserializeOwned>(
     headers: &HeaderMap,
     body: Body,
-) -> Result<T, FormError> {
+) -> Result<Option<T>, ApiError> {
     let kind = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let essence = kind.unwrap_or_default().split(';').next().unwrap_or_default().trim();
     if !essence.eq_ignore_ascii_case("application/x-www-form-urlencoded") {
-        return Err(FormError::Shape);
+        return Ok(None);
     }
-    let bytes = read_body(headers, body, BodyLimit::SignIn).await.map_err(FormError::Body)?;
-    serde_urlencoded::from_bytes(&bytes).map_err(|_| FormError::Shape)
+    let bytes = read_body(headers, body, BodyLimit::SignIn).await?;
+    Ok(serde_urlencoded::from_bytes(&bytes).ok())
 }

@@ -118,15 +118,6 @@ impl<'a> Linking<'a> {
 
     /// Commits in batches. Repeating it after a failure is safe.
     pub async fn link_all(self, request: LinkAccounts) -> Result<LinkedAccounts, ApiError> {
-        // One idempotency key cannot stand for several commands.
-        let plain;
-        let unkeyed = match self.authority {
-            Authority::User(call) => {
-                plain = Call::new(call.actor.clone());
-                Authority::User(&plain)
-            }
-            Authority::Operator => Authority::Operator,
-        };
         let (issuer, _) = self.provider(request.issuer.as_deref()).await?;
         let mut result = LinkedAccounts { issuer, ..LinkedAccounts::default() };
         let mut users = Vec::new();
@@ -142,11 +133,9 @@ impl<'a> Linking<'a> {
         if request.dry_run {
             return Ok(LinkedAccounts { pending: users.len() as u64, ..result });
         }
-        for batch in users.chunks(people::LINKS_MAX) {
-            let (users, issuer) = (batch.to_vec(), result.issuer.clone());
-            let command = people::LinkAccounts { users, issuer, relink: request.relink };
-            result.pending += u64::from(self.state.ops.propose_as(unkeyed, command).await?);
-        }
+        let (issuer, relink) = (result.issuer.clone(), request.relink);
+        let all = people::LinkAccounts { users, issuer, relink };
+        result.pending = self.state.ops.link_accounts(self.authority, all).await?;
         Ok(result)
     }
 }

@@ -3,7 +3,7 @@
 //! The browser is redirected only to a URI that is allowed for the client.
 
 use api_http::error::ApiError;
-use api_http::extract::{FormError, Query, read_form};
+use api_http::extract::{Query, read_form};
 use api_http::language::{tr, tr_html, tr_with};
 use api_http::page::{alert, hidden};
 use api_ops::meta::command::audit::ClientInfo;
@@ -19,7 +19,9 @@ use serde::Deserialize;
 
 use super::consent;
 use super::folder_list::FolderList;
-use super::form::{CsrfToken, FormPage, SignInForm, begin_session, error_page, own, session_of};
+use super::form::{
+    self, CsrfToken, FormPage, SignInForm, begin_session, error_page, own, session_of,
+};
 use super::sign_in::{self, Progress, Submission};
 use crate::auth::DESKTOP_PATH_PREFIX;
 use crate::issuer::assistant::{Access, Assistant, Redirect, document_url, is_own_resource};
@@ -395,15 +397,8 @@ pub(super) async fn submit(
     body: Body,
 ) -> Result<Response, ApiError> {
     let issuer = own(&state)?;
-    let submitted: SubmittedForm = match read_form(&headers, body).await {
-        Ok(submitted) => submitted,
-        Err(FormError::Body(error)) => return Err(error),
-        Err(FormError::Shape) => {
-            return Ok(error_page(
-                StatusCode::BAD_REQUEST,
-                tr("The form is invalid. Reload the page and try again."),
-            ));
-        }
+    let Some(submitted) = read_form::<SubmittedForm>(&headers, body).await? else {
+        return Ok(form::invalid_form_page());
     };
     let request = submitted.request.clone();
     if let Err(error) = request.check(issuer) {

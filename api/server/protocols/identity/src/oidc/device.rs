@@ -2,7 +2,7 @@
 //! it in any browser.
 
 use api_http::error::ApiError;
-use api_http::extract::{FormError, Query, read_form};
+use api_http::extract::{Query, read_form};
 use api_http::language::{tr, tr_html};
 use api_http::page::{alert, hidden, success};
 use api_ops::OpError;
@@ -19,9 +19,7 @@ use maud::html;
 use node_base::{TenantId, UserId};
 use serde::Deserialize;
 
-use super::form::{
-    self, CsrfToken, FormPage, SignInForm, begin_session, error_page, own, session_of,
-};
+use super::form::{self, CsrfToken, FormPage, SignInForm, begin_session, own, session_of};
 use super::sign_in::{self, Progress, Submission};
 use crate::issuer::grant::{self, OAuthError};
 use crate::issuer::pending::DEVICE_LIFETIME;
@@ -40,13 +38,9 @@ pub(super) async fn authorization(
     body: Body,
 ) -> Result<Response, ApiError> {
     let issuer = own(&state)?;
-    let request: DeviceAuthorizationRequest = match read_form(&headers, body).await {
-        Ok(request) => request,
-        Err(FormError::Body(error)) => return Err(error),
-        Err(FormError::Shape) => {
-            let what = "send a URL-encoded form with client_id";
-            return Ok(OAuthError::new("invalid_request", what).into_response());
-        }
+    let Some(request) = read_form::<DeviceAuthorizationRequest>(&headers, body).await? else {
+        let what = "send a URL-encoded form with client_id";
+        return Ok(OAuthError::new("invalid_request", what).into_response());
     };
     if request.client_id != CLIENT_ID {
         let what = "the client_id is unknown";
@@ -182,15 +176,8 @@ pub(super) async fn submit(
     body: Body,
 ) -> Result<Response, ApiError> {
     let issuer = own(&state)?;
-    let submitted: SubmittedForm = match read_form(&headers, body).await {
-        Ok(submitted) => submitted,
-        Err(FormError::Body(error)) => return Err(error),
-        Err(FormError::Shape) => {
-            return Ok(error_page(
-                StatusCode::BAD_REQUEST,
-                tr("The form is invalid. Reload the page and try again."),
-            ));
-        }
+    let Some(submitted) = read_form::<SubmittedForm>(&headers, body).await? else {
+        return Ok(form::invalid_form_page());
     };
     let code = normalize_code(&submitted.user_code);
     if !CsrfToken::is_valid(&headers, &submitted.csrf) {

@@ -1,7 +1,7 @@
 //! The built-in issuer's discovery, key, token, UserInfo, revocation and logout endpoints.
 
 use api_http::error::ApiError;
-use api_http::extract::{FormError, read_form};
+use api_http::extract::read_form;
 use api_http::language::tr;
 use api_http::page::success;
 use api_types::v1::auth::TOKEN_EXCHANGE_GRANT;
@@ -133,13 +133,9 @@ pub(super) async fn revoke(
     body: Body,
 ) -> Result<Response, ApiError> {
     own(&state)?;
-    let revocation: Revocation = match read_form(&headers, body).await {
-        Ok(revocation) => revocation,
-        Err(FormError::Body(error)) => return Err(error),
-        Err(FormError::Shape) => {
-            let what = "send a URL-encoded form with token";
-            return Ok(OAuthError::new("invalid_request", what).into_response());
-        }
+    let Some(revocation) = read_form::<Revocation>(&headers, body).await? else {
+        let what = "send a URL-encoded form with token";
+        return Ok(OAuthError::new("invalid_request", what).into_response());
     };
     match state.identity.revoke_exchanged(&revocation.token).await {
         Ok(true) => return Ok(StatusCode::OK.into_response()),
@@ -175,11 +171,7 @@ pub(super) async fn end_session(
     let issuer = own(&state)?;
     let (headers, is_post) = (parts.headers, parts.method == Method::POST);
     let logout: Logout = if is_post {
-        match read_form(&headers, body).await {
-            Ok(logout) => logout,
-            Err(FormError::Body(error)) => return Err(error),
-            Err(FormError::Shape) => Logout::default(),
-        }
+        read_form(&headers, body).await?.unwrap_or_default()
     } else {
         serde_urlencoded::from_str(parts.uri.query().unwrap_or_default()).unwrap_or_default()
     };

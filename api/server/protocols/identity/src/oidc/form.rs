@@ -183,6 +183,10 @@ pub(super) async fn end_session(
     Ok(())
 }
 
+pub(super) fn invalid_form_page() -> Response {
+    error_page(StatusCode::BAD_REQUEST, tr("The form is invalid. Reload the page and try again."))
+}
+
 pub(super) fn error_page(status: StatusCode, message: &str) -> Response {
     failure(status, tr("Sign-in failed"), message)
 }

@@ -7,7 +7,7 @@ use api_http::extract::{JsonBody, Query, path_id};
 use api_http::response::Done;
 use api_ops::Call;
 use api_ops::meta::command::people::DeleteGroup;
-use api_ops::meta::command::provisioning::{MEMBER_CHANGES_MAX, SaveGroup};
+use api_ops::meta::command::provisioning::SaveGroup;
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::provisioning;
 use api_ops::meta::{Reader, TableError};
@@ -128,34 +128,24 @@ impl GroupChange {
 
     /// Commits the change, in several commands if it has many members. Removals go first.
     async fn commit(
-        mut self,
+        self,
         state: &IdentityState,
         call: &Call,
-        mut existing: Option<GroupId>,
+        existing: Option<GroupId>,
     ) -> Result<GroupId, ApiError> {
         if let Some(group) = existing.filter(|_| self == Self::default()) {
             return Ok(group);
         }
-        let mut members: Vec<(UserId, bool)> = self.members.into_iter().collect();
-        members.sort_by_key(|(_, is_member)| *is_member);
-        let mut rest = members.as_slice();
-        loop {
-            let (batch, later) = rest.split_at(rest.len().min(MEMBER_CHANGES_MAX));
-            let users = |wanted: bool| {
-                batch.iter().filter(|(_, is)| *is == wanted).map(|(user, _)| *user).collect()
-            };
-            let (name, external_id) = (self.name.take(), self.external_id.take());
-            let command =
-                SaveGroup { existing, name, external_id, add: users(true), remove: users(false) };
-            let group = state.ops.propose(call, command).await.map_err(|error| {
-                let message = "Another group already has this displayName.";
-                ApiError::from(error).reword(ErrorCode::NameConflict, message)
-            })?;
-            if later.is_empty() {
-                return Ok(group);
-            }
-            (existing, rest) = (Some(group), later);
-        }
+        let users = |wanted: bool| {
+            self.members.iter().filter(|(_, is)| **is == wanted).map(|(user, _)| *user).collect()
+        };
+        let (add, remove) = (users(true), users(false));
+        let command =
+            SaveGroup { existing, name: self.name, external_id: self.external_id, add, remove };
+        state.ops.save_group(call, command).await.map_err(|error| {
+            let message = "Another group already has this displayName.";
+            ApiError::from(error).reword(ErrorCode::NameConflict, message)
+        })
     }
 }
 

@@ -2,7 +2,7 @@
 
 use api_files::external;
 use api_http::error::ApiError;
-use api_http::extract::{FormError, read_form};
+use api_http::extract::read_form;
 use api_http::language::{tr, tr_html};
 use api_http::page::{Icon, alert, hidden};
 use api_types::v1::error::ErrorCode;
@@ -124,13 +124,9 @@ pub(super) async fn submit(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, ApiError> {
-    let mut credentials: LinkCredentials = match read_form(&headers, body).await {
-        Ok(credentials) => credentials,
-        Err(FormError::Body(error)) => return Err(error),
-        Err(FormError::Shape) => {
-            let message = "The form is invalid. Open the link again.";
-            return Err(ApiError::new(ErrorCode::BadRequest, message));
-        }
+    let Some(mut credentials) = read_form::<LinkCredentials>(&headers, body).await? else {
+        let message = "The form is invalid. Open the link again.";
+        return Err(ApiError::new(ErrorCode::BadRequest, message));
     };
     // A pasted code often has spaces.
     credentials.code = credentials.code.map(|code| code.split_whitespace().collect());

@@ -1,7 +1,7 @@
 //! Sign-in endpoints for clients that know only the server's URL.
 
 use api_http::error::ApiError;
-use api_http::extract::{FormError, Query, idempotency_key, read_form};
+use api_http::extract::{Query, idempotency_key, read_form};
 use api_http::language::tr;
 use api_http::page::{Page, failure};
 use api_http::routing::{Routes, route, routes};
@@ -237,13 +237,9 @@ async fn revoke_token(
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, ApiError> {
-    let RevokeToken { token } = match read_form(&headers, body).await {
-        Ok(request) => request,
-        Err(FormError::Body(error)) => return Err(error),
-        Err(FormError::Shape) => {
-            let what = "send a URL-encoded form with token";
-            return Ok(OAuthError::new("invalid_request", what).into_response());
-        }
+    let Some(RevokeToken { token }) = read_form(&headers, body).await? else {
+        let what = "send a URL-encoded form with token";
+        return Ok(OAuthError::new("invalid_request", what).into_response());
     };
     let mut result = TokenRevocation { revoked: true, end_session_url: None };
     match state.identity.revoke_exchanged(&token).await {
@@ -278,12 +274,8 @@ async fn start_device_sign_in(
     body: Body,
 ) -> Result<Response, ApiError> {
     let reject = |error, what| OAuthError::new(error, what).into_response();
-    let request: DeviceSignInRequest = match read_form(&headers, body).await {
-        Ok(request) => request,
-        Err(FormError::Body(error)) => return Err(error),
-        Err(FormError::Shape) => {
-            return Ok(reject("invalid_request", "send a URL-encoded form with client_id"));
-        }
+    let Some(request) = read_form::<DeviceSignInRequest>(&headers, body).await? else {
+        return Ok(reject("invalid_request", "send a URL-encoded form with client_id"));
     };
     let client_id = Some(request.client_id);
     let method = state.identity.choose(&choice).await?;

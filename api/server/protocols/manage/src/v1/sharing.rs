@@ -13,6 +13,7 @@ use api_ops::meta::query::{antivirus, grant, mail, outside_access};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::people::Principal;
+use api_ops::sequences::{GrantChange, NewGrants};
 use api_ops::{AdminOverride, Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::console::OverrideQuery;
@@ -175,38 +176,23 @@ async fn name_recipient(
 async fn create_grants(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    AuthenticatedJson(mut call, new): AuthenticatedJson<CreateGrants>,
+    AuthenticatedJson(call, new): AuthenticatedJson<CreateGrants>,
 ) -> Result<Json<CreatedGrants>, ApiError> {
     let (target, recipients) = (target_in_path(&kind, &id)?, recipients(new.recipients)?);
     let warnings = check_content(&state, &call, target, &recipients).await?;
-    let history = new.include_history;
-    let (message, expires_at) = (new.message, new.expires_at.map(Into::into));
-    let outcome = if let Some(role) = new.limited_role.map(limited_role_row) {
-        let recipients = recipients.clone();
-        let command =
-            command::ShareWithLimitedRole { target, recipients, role, message, expires_at };
-        state.ops.propose(&call, command).await
-    } else {
-        let (recipients, role) = (recipients.clone(), role_row(new.role));
-        let command = command::ShareWith { target, recipients, role, message, expires_at };
-        state.ops.propose(&call, command).await
+    let grants = NewGrants {
+        target,
+        recipients: recipients.clone(),
+        role: role_row(new.role),
+        limited_role: new.limited_role.map(limited_role_row),
+        message: new.message,
+        expires_at: new.expires_at.map(Into::into),
+        includes_history: new.include_history,
     };
-    let granted = match outcome {
+    let granted = match state.ops.create_grants(&call, grants).await {
         Ok(granted) => granted,
         Err(error) => return Err(Box::pin(name_recipient(&state, &call, &recipients, error)).await),
     };
-    if let Some(is_included) = history {
-        // An idempotency key stands for one command.
-        let key = call.idempotency_key.take();
-        for one in &granted {
-            if one.is_guest || matches!(one.principal, Principal::Group(_)) {
-                let command =
-                    command::SetGrantHistory { target, principal: one.principal, is_included };
-                state.ops.propose(&call, command).await?;
-            }
-        }
-        call.idempotency_key = key;
-    }
     let created = state.ops.query(&call, move |tables, viewer| {
         let mut recipients = Vec::new();
         for one in granted {
@@ -225,30 +211,20 @@ async fn create_grants(
 async fn update_grant(
     State(state): State<ApiState>,
     Path((kind, id, principal_id)): Path<(String, String, String)>,
-    AuthenticatedJson(mut call, patch): AuthenticatedJson<PatchGrant>,
+    AuthenticatedJson(call, patch): AuthenticatedJson<PatchGrant>,
 ) -> Result<Done, ApiError> {
     let target = target_in_path(&kind, &id)?;
     let principal =
         principal(&principal_id).ok_or_else(|| ApiError::not_found(ResourceKind::Entry))?;
-    let history = patch.include_history;
-    let has_role = patch.role.is_some() || patch.limited_role.is_some();
-    if history.is_none() || has_role || !patch.expires_at.is_absent() {
-        let role = patch.role.map(role_row);
-        let expires_at = patch.expires_at.into_option().map(|end| end.map(Into::into));
-        if let Some(role) = patch.limited_role.map(limited_role_row) {
-            let command = command::SetLimitedRole { target, principal, role, expires_at };
-            state.ops.propose(&call, command).await?;
-        } else {
-            let command = command::ChangeGrant { target, principal, role, expires_at };
-            state.ops.propose(&call, command).await?;
-        }
-        // An idempotency key stands for one command.
-        call.idempotency_key = None;
-    }
-    if let Some(is_included) = history {
-        let command = command::SetGrantHistory { target, principal, is_included };
-        state.ops.propose(&call, command).await?;
-    }
+    let change = GrantChange {
+        target,
+        principal,
+        role: patch.role.map(role_row),
+        limited_role: patch.limited_role.map(limited_role_row),
+        expires_at: patch.expires_at.into_option().map(|end| end.map(Into::into)),
+        includes_history: patch.include_history,
+    };
+    state.ops.change_grant(&call, change).await?;
     Ok(Done)
 }
 

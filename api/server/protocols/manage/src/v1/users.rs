@@ -11,8 +11,8 @@ use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::people::{self, UserFilter};
 use api_ops::meta::query::{quota, source};
 use api_ops::meta::table::people::{AdminRole, ProvisioningSource, User as Row, UserStatus};
-use api_ops::meta::table::quota::{LimitType, Quota, QuotaTarget};
-use api_ops::meta::{IdempotencyKey, Refusal, Scope, field};
+use api_ops::meta::table::quota::{Quota, QuotaTarget};
+use api_ops::meta::{Refusal, Scope, field};
 use api_ops::{Call, OpError};
 use api_types::v1::admin::{CreateUser, PatchUser, User, UserList, UsersQuery};
 use axum::Json;
@@ -118,42 +118,6 @@ async fn require_independent(state: &ApiState, call: &Call, id: UserId) -> Resul
     check.await
 }
 
-/// Derives the call for a request's second command. `If-Match` applies only to the first. It has
-/// its own idempotency key, so that a retry does not undo later changes.
-fn second(call: &Call) -> Call {
-    let idempotency_key = call.idempotency_key.as_ref().map(|idempotency_key| {
-        let key = node_base::sha256(format!("{} second", idempotency_key.key).as_bytes());
-        IdempotencyKey::new(key.to_string(), idempotency_key.request)
-    });
-    Call { idempotency_key, if_revision: None, ..call.clone() }
-}
-
-/// Sets or removes a user's quota.
-async fn set_limit(
-    state: &ApiState,
-    call: &Call,
-    user: UserId,
-    before: Option<Quota>,
-    limit: Option<u64>,
-) -> Result<(), OpError> {
-    let target = QuotaTarget::User(call.tenant(), user);
-    let set = match (limit, before) {
-        (None, None) => return Ok(()),
-        (None, Some(_)) => {
-            return state.ops.propose(&second(call), command::quota::Remove { target }).await;
-        }
-        (Some(limit_bytes), before) => command::quota::Set {
-            target,
-            limit_bytes,
-            limit_type: before.as_ref().map_or(LimitType::Hard, |before| before.limit_type),
-            warning_thresholds: before.as_ref().map_or([70, 85, 95], |b| b.warning_thresholds),
-            grace_period_days: before.as_ref().map_or(7, |before| before.grace_period_days),
-            grace_extra_percent: before.as_ref().map_or(10, |before| before.grace_extra_percent),
-        },
-    };
-    state.ops.propose(&second(call), set).await
-}
-
 /// Create a user
 ///
 /// Also creates the user's personal share. If a guest has the address, it becomes this user.
@@ -180,7 +144,7 @@ async fn create_user(
         },
     };
     let user = state.ops.propose(&call, command).await.map_err(exists)?;
-    set_limit(&state, &call, user, None, new.quota_bytes).await?;
+    state.ops.then_set_user_limit(&call, user, None, new.quota_bytes).await?;
     Ok(CreatedAs(shown(&state, &call, user).await?))
 }
 
@@ -223,7 +187,7 @@ async fn update_user(
     let exists = ApiError::if_exists("Another user already has this e-mail address.");
     state.ops.propose(&call, command).await.map_err(exists)?;
     if let Some(wanted) = wanted {
-        set_limit(&state, &call, user, limit, wanted).await?;
+        state.ops.then_set_user_limit(&call, user, limit, wanted).await?;
     }
     changed(&state, call.tenant(), user).await
 }

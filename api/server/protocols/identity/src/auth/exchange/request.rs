@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use api_http::body_limit::BodyLimit;
-use api_http::extract::{FormError, parse_json, read_body, read_form};
+use api_http::extract::{parse_json, read_body, read_form};
 use api_types::v1::auth::{TOKEN_EXCHANGE_GRANT, TokenRequest};
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
@@ -68,10 +68,7 @@ async fn decode<T: DeserializeOwned>(parts: &Parts, bytes: &[u8]) -> Result<T, E
     if kind.is_some_and(|kind| kind.to_ascii_lowercase().starts_with("application/json")) {
         return Ok(parse_json(bytes)?);
     }
-    read_form(&parts.headers, Body::from(bytes.to_vec())).await.map_err(|error| match error {
-        FormError::Body(error) => error.into(),
-        FormError::Shape => malformed(),
-    })
+    read_form(&parts.headers, Body::from(bytes.to_vec())).await?.ok_or_else(malformed)
 }
 
 fn malformed() -> Error {

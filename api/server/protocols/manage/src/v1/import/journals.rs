@@ -106,6 +106,6 @@ async fn delete_journal(
     Authenticated(call): Authenticated,
 ) -> Result<Done, ApiError> {
     let id = path_id(&id, ResourceKind::Job)?;
-    while state.ops.propose(&call, command::DeleteJournal { id }).await? > 0 {}
+    state.ops.delete_import_journal(&call, id).await?;
     Ok(Done)
 }
