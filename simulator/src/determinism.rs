@@ -1,7 +1,8 @@
 //! Verifies that a seed gives the same trace of events in another process, and beside another run.
 //!
 //! Any dependence on hash map order, threads, addresses or real time would make the traces differ,
-//! and a failing seed could then not be replayed.
+//! and a failing seed could then not be replayed. Traces differ between build profiles, because
+//! redb fills unused bytes differently in debug builds.
 
 use std::fmt;
 use std::io::{self, Read};

@@ -5,6 +5,9 @@
 //!
 //! Crashes, pauses and network faults may hit any number of nodes at once, because acknowledged
 //! writes are durable. Faults that destroy data are limited: see [`damage`].
+//!
+//! A new kind whose `end` also ends other faults of its kind belongs in `Fault::shares_state_with`.
+//! New behaviour of drives or the network belongs in `simulator-world`.
 
 mod clock;
 mod crash;

@@ -3,6 +3,15 @@
 //! stable ids, a true status and progress. [`false_alarms`] checks C8. The seeds of [`account`]
 //! have one device instead, and also check C7: one share behaves like several.
 //!
+//! In even seeds the users work on different items, so the result and its ids are known. In odd
+//! seeds they change the same items, so ids are not checked. Users confirm every deletion and move.
+//!
+//! | Seed number, modulo 12 | Kind |
+//! |---|---|
+//! | 1, 2, 5, 8, 10, 11 | Three devices sync two shares. In 2, one user has only shared folders. |
+//! | 4, 7 | One device runs a script in its account folder, with faults. |
+//! | 0, 3, 6, 9 | One device runs a script twice, in one share and in several. |
+//!
 //! Paths start with the share's name, as in `team/home-ann/f0003.txt`.
 
 mod account;
