@@ -74,7 +74,9 @@ test('imported users get a link, and those without one are marked', async ({
   await button(page, 'Import users').click();
   const form = dialog(page, 'Import users');
   const buffer = Buffer.from('email,name\nida@example.com,Ida Import\n');
-  await form.getByLabel('CSV file').setInputFiles({ name: 'a.csv', mimeType: 'text/csv', buffer });
+  await form
+    .getByLabel('CSV or Excel file')
+    .setInputFiles({ name: 'a.csv', mimeType: 'text/csv', buffer });
   await button(form, 'Check file').click();
   await button(form, 'Import').click();
   await smtp.find('ida@example.com', /./);

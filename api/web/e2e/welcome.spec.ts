@@ -16,7 +16,7 @@ test('an imported user chooses a password with a link', async ({
   const form = dialog(page, 'Import users');
   const csv = 'Name;E-Mail;Groups;Room\r\nJürgen Müller;jm@example.com;Imported;4\r\n=Bo;bo;;\r\n';
   const file = { name: 'users.csv', mimeType: 'text/csv', buffer: Buffer.from(csv, 'latin1') };
-  await form.getByLabel('CSV file').setInputFiles(file);
+  await form.getByLabel('CSV or Excel file').setInputFiles(file);
   await form.getByLabel('Welcome links').selectOption('link');
   await button(form, 'Check file').click();
   await expect(form.getByRole('status')).toContainText('Nothing has changed yet');

@@ -1,6 +1,6 @@
 // Describes chunks as literal bytes and blocks of the base version, as rsync does. The OpenAPI
 // document gives the formats under `/uploads/{id}/delta`.
-import { sha256Words, viewOf } from './sha256.js';
+import { sha256Sync, viewOf } from './sha256.js';
 
 export const BLOCK = 2048;
 const MULTIPLIER = 0x9e3779b1;
@@ -85,8 +85,8 @@ export class DeltaEncoder {
     }
     for (let offset = start; ; offset++) {
       if (filter[hash >>> (32 - FILTER_BITS)] && this.#rolling.has(hash)) {
-        const [first, second] = sha256Words(content.subarray(offset, offset + BLOCK));
-        const block = this.#blocks.get(`${first},${second}`);
+        const digest = viewOf(sha256Sync(content.subarray(offset, offset + BLOCK)));
+        const block = this.#blocks.get(`${digest.getInt32(0)},${digest.getInt32(4)}`);
         if (block !== undefined) return { offset, block };
       }
       if (offset + BLOCK === content.length) return undefined;

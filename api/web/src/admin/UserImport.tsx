@@ -196,7 +196,7 @@ function ImportDialog({ hasPasswords, onClose }: { hasPasswords: boolean; onClos
         {!isDone && (
           <TextField
             type="file"
-            accept=".csv,.tsv,.txt"
+            accept=".csv,.tsv,.txt,.xlsx"
             label={text.file}
             hint={text.fileHint}
             disabled={run.isPending}

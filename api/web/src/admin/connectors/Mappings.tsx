@@ -10,6 +10,7 @@ import { Button } from '../../components/Button';
 import { TextField } from '../../components/Field';
 import { Loaded } from '../../components/States';
 import { Table } from '../../components/Table';
+import { toast } from '../../components/Toast';
 import { download } from '../../files/download';
 import { EditDialog } from '../../forms/Forms';
 import { connectorsText as text } from '../../messages';
@@ -101,7 +102,9 @@ export function MappingsDialog(props: { connector: Connector; onClose: () => voi
     const file = form.get('file');
     if (file instanceof File && file.name) {
       const headers = { 'Content-Type': 'text/csv' };
-      await request(url, { method: 'PUT', headers, body: file });
+      const response = await request(url, { method: 'PUT', headers, body: file });
+      const { assumed_encoding } = (await response.json()) as Mappings;
+      if (assumed_encoding) toast(text.assumedEncoding(assumed_encoding), { persistent: true });
     } else if (edits.size > 0) {
       const filled = [...targets].filter(([, target]) => target.trim());
       const mappings = filled.map(([source, target]) => ({ source, target }));
@@ -117,7 +120,7 @@ export function MappingsDialog(props: { connector: Connector; onClose: () => voi
     >
       <p className="muted">{text.mappingsHint}</p>
       <Loaded query={query}>{(saved) => <MappingTable {...{ saved, targets, onChange }} />}</Loaded>
-      <TextField type="file" name="file" accept=".csv,.tsv,.txt" label={text.upload} />
+      <TextField type="file" name="file" accept=".csv,.tsv,.txt,.xlsx" label={text.upload} />
       <div className="row">
         <Button icon={Download} onClick={() => download(`${url}?format=csv`)}>
           {text.download}

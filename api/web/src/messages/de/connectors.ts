@@ -189,5 +189,9 @@ export const connectorsText = {
     `Der Verweigern-Eintrag auf „${path || '/'}“ gilt bis zur Zuordnung für alle.`,
   filter: 'Filter',
   download: 'CSV herunterladen',
-  upload: 'Tabelle durch CSV-Datei ersetzen',
+  upload: 'Tabelle durch CSV- oder Excel-Datei ersetzen',
+  assumedEncoding: (name: string) =>
+    'Die Datei ist nicht in Unicode gespeichert, daher wurde ihre Zeichenkodierung erraten: ' +
+    `${name}. Prüfen Sie die Namen in der Tabelle. Ist einer falsch, speichern Sie die Datei ` +
+    'als UTF-8 und laden Sie sie erneut hoch.',
 };

@@ -34,7 +34,7 @@ export const welcomeText = {
 
 export const userImportText = {
   title: 'Benutzer importieren',
-  file: 'CSV-Datei',
+  file: 'CSV- oder Excel-Datei',
   fileHint:
     'Mit der Spalte email, wahlweise auch name, groups und admin_role. Exporte aus Google ' +
     'Workspace und Microsoft 365 funktionieren ebenfalls. Bis zu 20.000 Zeilen.',

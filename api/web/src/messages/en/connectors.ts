@@ -177,5 +177,8 @@ export const connectorsText = {
     `Its deny entry at “${path || '/'}” applies to everyone until it is mapped.`,
   filter: 'Filter',
   download: 'Download CSV',
-  upload: 'Replace the table from a CSV file',
+  upload: 'Replace the table from a CSV or Excel file',
+  assumedEncoding: (name: string) =>
+    `The file is not Unicode, so its encoding was guessed: ${name}. Check the names in the ` +
+    'table. If one is wrong, save the file as UTF-8 and upload it again.',
 };

@@ -26,7 +26,7 @@ export const welcomeText = {
 
 export const userImportText = {
   title: 'Import users',
-  file: 'CSV file',
+  file: 'CSV or Excel file',
   fileHint:
     'With the column email, and optionally name, groups and admin_role. Exports of Google ' +
     'Workspace and Microsoft 365 work too. Up to 20,000 rows.',

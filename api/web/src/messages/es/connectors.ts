@@ -200,5 +200,9 @@ export const connectorsText = {
     `Su entrada de denegación en «${path || '/'}» se aplica a todos hasta que se asigne.`,
   filter: 'Filtrar',
   download: 'Descargar CSV',
-  upload: 'Reemplazar la tabla con un archivo CSV',
+  upload: 'Reemplazar la tabla con un archivo CSV o de Excel',
+  assumedEncoding: (name: string) =>
+    `El archivo no es Unicode, por lo que se ha deducido su codificación: ${name}. Comprueba ` +
+    'los nombres de la tabla. Si alguno es incorrecto, guarda el archivo como UTF-8 y vuelve ' +
+    'a subirlo.',
 };

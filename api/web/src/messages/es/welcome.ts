@@ -32,7 +32,7 @@ export const welcomeText = {
 
 export const userImportText = {
   title: 'Importar usuarios',
-  file: 'Archivo CSV',
+  file: 'Archivo CSV o de Excel',
   fileHint:
     'Con la columna email y, opcionalmente, name, groups y admin_role. También sirven las ' +
     'exportaciones de Google Workspace y Microsoft 365. Hasta 20 000 filas.',

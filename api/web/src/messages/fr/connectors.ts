@@ -198,5 +198,9 @@ export const connectorsText = {
     'à tous.',
   filter: 'Filtrer',
   download: 'Télécharger le CSV',
-  upload: 'Remplacer la table par un fichier CSV',
+  upload: 'Remplacer la table par un fichier CSV ou Excel',
+  assumedEncoding: (name: string) =>
+    `Le fichier n’est pas en Unicode, son encodage a donc été deviné\u00a0: ${name}. Vérifiez ` +
+    'les noms dans la table. Si l’un d’eux est incorrect, enregistrez le fichier en UTF-8 et ' +
+    'importez-le de nouveau.',
 };

@@ -34,7 +34,7 @@ export const welcomeText = {
 
 export const userImportText = {
   title: 'Importer des utilisateurs',
-  file: 'Fichier CSV',
+  file: 'Fichier CSV ou Excel',
   fileHint:
     'Avec la colonne email, et éventuellement name, groups et admin_role. Les exports de ' +
     'Google Workspace et Microsoft 365 fonctionnent aussi. Jusqu’à 20 000 lignes.',

@@ -186,5 +186,9 @@ export const connectorsText = {
     `Zonder toewijzing geldt de weigerregel op ‘${path || '/'}’ voor iedereen.`,
   filter: 'Filter',
   download: 'CSV downloaden',
-  upload: 'Tabel vervangen door een CSV-bestand',
+  upload: 'Tabel vervangen door een CSV- of Excel-bestand',
+  assumedEncoding: (name: string) =>
+    `Het bestand is geen Unicode, dus de tekencodering is geraden: ${name}. Controleer de ` +
+    'namen in de tabel. Klopt een naam niet, sla het bestand dan op als UTF-8 en upload het ' +
+    'opnieuw.',
 };

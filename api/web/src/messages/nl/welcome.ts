@@ -33,7 +33,7 @@ export const welcomeText = {
 
 export const userImportText = {
   title: 'Gebruikers importeren',
-  file: 'CSV-bestand',
+  file: 'CSV- of Excel-bestand',
   fileHint:
     'Met de kolom email, en eventueel name, groups en admin_role. Exports uit Google ' +
     'Workspace en Microsoft 365 werken ook. Maximaal 20.000 rijen.',
