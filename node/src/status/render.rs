@@ -49,7 +49,7 @@ pub(super) fn lines(status: &Status, detailed: &DetailedHealthReport) -> Vec<Str
         ("Encoding", encoding(cluster)),
         ("Layout", layout(cluster)),
         ("Feature level", level(cluster)),
-        ("Jobs", status.jobs.map_or("not supported by this node's version".to_owned(), jobs)),
+        ("Jobs", jobs(status.jobs)),
         ("Last backup", backup.unwrap_or_else(|| "none recorded".to_owned())),
         ("This node", format!("{} (*), version {}, Raft log {log}", status.node, status.version)),
     ];

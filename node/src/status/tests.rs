@@ -7,7 +7,7 @@ use super::render::headline;
 use super::render::lines;
 use crate::socket::parse;
 
-/// The status of a healthy, idle cluster, with the fields that version 0.1.0 sends.
+/// The status of a healthy, idle cluster.
 fn cluster(nodes: u64, profile: &str) -> Value {
     let drives = json!({
         "drives": 1, "suspect_drives": 0, "total_bytes": 2048, "free_bytes": 1024, "shards": 7,
@@ -29,11 +29,12 @@ fn cluster(nodes: u64, profile: &str) -> Value {
     json!({
         "version": "0.1.0", "node": 1, "is_member": true, "leads": true, "leader": 1, "term": 3,
         "log_bytes": 100, "members": [], "drives": [], "mended_shards": 0, "lost_chunks": 0,
-        "compacted_bytes": 0,
+        "compacted_bytes": 0, "jobs": {"queued": 0, "running": 0, "failed": 0},
         "cluster": {
             "nodes": (1..=nodes).map(node).collect::<Vec<_>>(), "level": 1, "epoch": 4, "maps": 1,
             "profile": profile, "chunks": {profile: 7}, "chunks_to_recode": 0, "repair_rate": null,
             "lost_chunks": 0, "garbage": garbage,
+            "placement": {"tolerance_limit": 255, "is_counted": true},
         },
     })
 }
@@ -142,7 +143,7 @@ fn tolerance_is_the_least_of_quorum_and_data() {
         let health = assess(&status(nodes, profile, edits), "");
         assert_eq!(health.tolerated_node_failures, tolerated, "{nodes} at {profile}: {edits}");
     }
-    let counting = status(3, "2+1", "nodes/0/drives/is_survey_wanted=true");
+    let counting = status(3, "2+1", "placement/is_counted=false");
     assert!(lines(&counting, &assess_in_detail(&counting, ""))[1].contains("tolerance is unknown"));
     let single = assess(&status(1, "2+1", "nodes/0/drives/drives=3"), "");
     assert_eq!((single.tolerated_node_failures, single.tolerated_drive_failures), (0, Some(1)));
@@ -151,7 +152,7 @@ fn tolerance_is_the_least_of_quorum_and_data() {
 #[test]
 fn a_rebuilt_node_is_named_for_removal() {
     let edits = format!("{OUT} nodes/2/is_needed=false nodes/0/level=2 repair_rate=50000000");
-    let jobs = Some(JobTotals { queued: 0, running: 1, failed: 2 });
+    let jobs = JobTotals { queued: 0, running: 1, failed: 2 };
     let status = Status { jobs, ..status(3, "2+1", &edits) };
     let health = assess_in_detail(&status, "");
     expect![[r#"
@@ -314,7 +315,7 @@ fn a_zone_may_fail_only_if_the_votes_and_the_shards_allow_it() {
             line.shown.zone = zone.into();
         }
         let placement = json!({"tolerance_limit": limit, "is_counted": true});
-        status.cluster.placement = Some(parse(placement).expect("a placement"));
+        status.cluster.placement = parse(placement).expect("a placement");
         let health = assess_in_detail(&status, "");
         assert_eq!(health.tolerated_zone_failures, tolerated, "{zones}: {edits}");
         let names_zone = health.report.summary.contains("the quorum needs zone a");
@@ -357,13 +358,14 @@ fn missing_packs_raise_an_alarm_only_on_more_nodes_than_the_parity() {
 
 #[test]
 fn a_check_of_no_more_nodes_than_the_parity_raises_no_alarm() {
+    let regular = json!({"tolerance_limit": 255, "is_counted": true});
     let recounting = json!({"tolerance_limit": null, "is_counted": false});
     let counted = json!({"tolerance_limit": null, "is_counted": true});
     for (unchecked, placement, files) in [
-        (&[2][..], Value::Null, "the check has not finished."),
+        (&[2][..], regular.clone(), "the check has not finished."),
         (&[2], recounting, "the check has not finished."),
         (&[2], counted, "Some files may be unreadable."),
-        (&[2, 3], Value::Null, "Some files may be unreadable."),
+        (&[2, 3], regular, "Some files may be unreadable."),
     ] {
         let problem =
             |node: &u64| json!({"kind": "content_unchecked", "node": node, "message": ""});

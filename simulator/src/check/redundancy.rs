@@ -81,7 +81,7 @@ async fn check(cluster: &Cluster, run: &Run, node: NodeId) -> Option<String> {
     // A node that is stopping still serves its shards, but this check cannot reach its indexes.
     let mut responding = status.cluster.nodes.iter().filter(|it| it.shown.drives.is_some());
     let sees_all = responding.all(|it| cluster.ops(NodeId(it.node)).is_some());
-    if failures > 0 && sees_all && status.cluster.placement.is_some() {
+    if failures > 0 && sees_all {
         for ((key, row), before) in chunks.iter().zip(before) {
             // A fault or a repair may have happened while the nodes reported.
             let after = locate(cluster, key, row, by_drive, false);

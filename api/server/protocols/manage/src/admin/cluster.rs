@@ -8,7 +8,7 @@ use api_ops::meta::Refusal;
 use api_ops::meta::table::cluster::DesiredRole;
 use api_types::v1::cluster::{GarbageStatus, Node};
 use api_types::v1::cluster_layout::ClusterDriveList;
-use node_base::{NodeId, feature};
+use node_base::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::cluster_layout::drive_list;
@@ -59,9 +59,7 @@ pub struct ClusterLine {
     pub garbage: GarbageStatus,
     #[serde(default)]
     pub storage: ClusterDriveList,
-    /// `None` below feature level 5, where nodes do not report where their shards are.
-    #[serde(default)]
-    pub placement: Option<PlacementLine>,
+    pub placement: PlacementLine,
 }
 
 /// The tolerance according to where the shards are.
@@ -115,7 +113,7 @@ pub(super) async fn overview(state: &ApiState) -> Result<ClusterLine, ApiError> 
         is_content_check_pending: status.collecting.is_check_pending,
         garbage,
         storage: drive_list(&status, &report),
-        placement: (status.level >= feature::LAYOUT_POLICY).then_some(placement),
+        placement,
     })
 }
 

@@ -262,8 +262,7 @@ impl Findings<'_> {
             };
             self.add(kind, Some(node), format!("node {node}: the drive {path} is {}", drive.state));
         }
-        let limit = cluster.placement.and_then(|placement| placement.tolerance_limit);
-        if limit == Some(0) && self.problems.is_empty() {
+        if cluster.placement.tolerance_limit == Some(0) && self.problems.is_empty() {
             let message = "some chunks survive no further failure".to_owned();
             self.add(ProblemKind::RedundancyReduced, None, message);
         }
@@ -304,11 +303,6 @@ impl Findings<'_> {
             }
             let place = line.node.map(|node| format!("node {node}: ")).unwrap_or_default();
             self.add(kind, line.node, place + &line.message).cause.clone_from(&line.cause);
-        }
-        // An older version reports only this field.
-        if status.backup_error.is_some() && status.reported_problems.is_empty() {
-            let added = self.add(ProblemKind::BackupFailed, None, "a backup failed".to_owned());
-            added.cause.clone_from(&status.backup_error);
         }
         if !status.paused.is_empty() {
             let message = format!("paused after a restore: {}", status.paused.join(", "));
@@ -442,7 +436,7 @@ pub fn assess_in_detail(status: &Status, flags: &str) -> DetailedHealthReport {
     found.problems.sort_by_key(|problem| kind_of(problem).severity());
     let spare = spare_domains(cluster).filter(|_| !found.has(ProblemKind::ContentUnchecked));
     let spare = spare.filter(|spare| *spare >= domains_with(cluster, &["missing"]));
-    let is_counted = cluster.placement.is_none_or(|placement| placement.is_counted);
+    let is_counted = cluster.placement.is_counted;
     let (verdict, summary) = if found.has(ProblemKind::NoLeader) {
         let cause = &found.problems[0].message;
         (ClusterHealth::Unavailable, format!("{cause}. Reads and writes fail."))
@@ -469,10 +463,7 @@ pub fn assess_in_detail(status: &Status, flags: &str) -> DetailedHealthReport {
     let spare = spare.saturating_sub(domains_with(cluster, &["hung", "missing", "failing"]));
     let votes = Votes::count(cluster, &found.problems);
     let spare_voters = votes.spare_nodes();
-    let is_scanning = sum(cluster, |drives| u64::from(drives.is_survey_wanted)) > 0;
-    let is_tolerance_provisional = spare > 0
-        && (is_single || spare_voters > 0)
-        && cluster.placement.map_or(is_scanning, |placement| !placement.is_counted);
+    let is_tolerance_provisional = spare > 0 && (is_single || spare_voters > 0) && !is_counted;
     let spare = if is_counted { spare } else { 0 };
     let report = HealthReport {
         verdict,

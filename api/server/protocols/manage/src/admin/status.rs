@@ -41,9 +41,7 @@ pub struct Status {
     /// The nodes that cannot unwrap the root key, and why.
     #[serde(default)]
     pub key_problems: Vec<KeyProblem>,
-    /// Absent in the response of a version without jobs.
-    pub jobs: Option<JobTotals>,
-    /// Empty in the response of a version that does not report them.
+    pub jobs: JobTotals,
     #[serde(default)]
     pub loops: Vec<LoopLine>,
     /// What the metadata and the nodes report, beyond the figures in `cluster`.
@@ -172,7 +170,7 @@ pub(crate) async fn status(state: &ApiState) -> Result<Json<Status>, ApiError> {
         paused,
         is_encrypted: keys.encryption.is_some(),
         key_problems: key_problems.collect(),
-        jobs: Some(JobTotals { queued: jobs.queued, running: jobs.running, failed: jobs.failed }),
+        jobs: JobTotals { queued: jobs.queued, running: jobs.running, failed: jobs.failed },
         loops: loops::statuses(&state.ops).into_iter().map(loop_line).collect(),
         reported_problems: problems.into_iter().map(problem_line).collect(),
         time_left: super::time_left::estimate(state, &cluster),

@@ -63,9 +63,7 @@ pub(crate) async fn may_stop(
     };
     if spare_by_profiles(cluster, &absent).is_none() || report.tolerance_limit.is_none() {
         reasons.push("some files could become unreadable".to_owned());
-    } else if !cluster.placement.is_some_and(|it| it.is_counted)
-        || !nodes(cluster).all(has_reported)
-    {
+    } else if !cluster.placement.is_counted || !nodes(cluster).all(has_reported) {
         reasons.push("the nodes have not finished counting their shards".to_owned());
     }
     Ok(Json(StopVerdict { nodes: stopped, may_stop: reasons.is_empty(), reasons }))

@@ -7,7 +7,7 @@ use api_types::v1::cluster::{Node, NodeState};
 use api_types::v1::console::HealthProblem;
 
 use super::{kind_of, nodes, sum};
-use crate::admin::cluster::{ClusterLine, PlacementLine};
+use crate::admin::cluster::ClusterLine;
 
 /// An erasure-coding profile, parsed from a name such as `2+1`.
 #[derive(Clone, Copy)]
@@ -50,8 +50,7 @@ pub fn weak_chunks(cluster: &ClusterLine) -> u64 {
 ///
 /// The profiles give the figure for chunks whose shards are in place. The nodes count the others.
 pub(super) fn spare_domains(cluster: &ClusterLine) -> Option<u64> {
-    let spare = spare_by_profiles(cluster, &[]);
-    let spare = cluster.placement.map_or(spare, |placement| spare.min(placement.tolerance_limit));
+    let spare = spare_by_profiles(cluster, &[]).min(cluster.placement.tolerance_limit);
     spare.filter(|_| cluster.lost_chunks == 0)
 }
 
@@ -93,8 +92,7 @@ pub(super) fn single_copies(cluster: &ClusterLine) -> u64 {
     let has_parity = |name: &str| Profile::parse(name).is_some_and(|profile| profile.parity > 0);
     let wants_parity = cluster.profile.as_deref().is_some_and(has_parity);
     let unprotected = cluster.chunks.iter().filter(|(name, _)| wants_parity && !has_parity(name));
-    unprotected.map(|(_, chunks)| *chunks).sum::<u64>()
-        + cluster.placement.map_or(0, |placement| placement.single_copy_chunks)
+    unprotected.map(|(_, chunks)| *chunks).sum::<u64>() + cluster.placement.single_copy_chunks
 }
 
 /// The figure of [`spare_domains`] for chunks whose shards are in place, if these nodes stop.
@@ -141,12 +139,12 @@ pub(super) fn awaits_only_checks(cluster: &ClusterLine, problems: &[HealthProble
         affected.insert(problem.node);
     }
     // A node that has just started has counted shards before it could reach its peers.
-    let is_recounting = |it: PlacementLine| !it.is_counted && !nodes(cluster).any(is_absent_holder);
+    let is_recounting = !cluster.placement.is_counted && !nodes(cluster).any(is_absent_holder);
     cluster.nodes.len() > 1
         && !affected.contains(&None)
         && profiles(cluster).all(|profile| profile.parity >= affected.len() as u64)
         && spare_by_profiles(cluster, &[]).is_some()
-        && cluster.placement.is_none_or(|it| it.tolerance_limit.is_some() || is_recounting(it))
+        && (cluster.placement.tolerance_limit.is_some() || is_recounting)
 }
 
 /// Whether some nodes wait with a new zone, while others still have the layout's only one.
