@@ -122,7 +122,6 @@ impl Client {
     ) -> Result<ConnectorRun, CallError> {
         let mut query = ReviewedRunQuery::default();
         query.run_id = Some(run.id.clone());
-        // A server before 0.5 reads only the number.
         let files = Some(run.held_deletions);
         let body = DecideDeletions { decision: DeletionDecision::Confirm, files };
         let call = Call::post(&[collection(kind)?, id, "deletions"]).query(&query);

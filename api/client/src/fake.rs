@@ -12,7 +12,7 @@ use node_base::Duration;
 
 use crate::failover::FIRST_RESPONSE_WAIT;
 use crate::timeout::IDLE_TIMEOUT;
-use crate::{Client, Credentials, Machine, Patience, Settings};
+use crate::{Client, Credentials, Machine, RetryPolicy, Settings};
 
 pub(crate) struct RecordedRequest {
     pub(crate) line: String,
@@ -116,7 +116,7 @@ pub(crate) fn client(
     let settings = Settings {
         addresses: addresses.iter().map(|&address| address.to_owned()).collect(),
         credentials,
-        patience: Patience { attempts: 4, ..Patience::default() },
+        retry_policy: RetryPolicy { attempts: 4, ..RetryPolicy::default() },
         extra_roots_pem: Vec::new(),
         user_agent: "scaidrive-test".to_owned(),
     };

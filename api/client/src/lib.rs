@@ -76,7 +76,7 @@ pub use error::{BuildError, CallError, Refusal};
 pub use history::TaggedItem;
 pub use jobs::Started;
 pub use network::{Network, ProxyResolver};
-pub use retry::Patience;
+pub use retry::RetryPolicy;
 pub use sync::SnapshotLines;
 pub use throttle::RATE_MIN;
 pub use tls::{TlsProblem, has_certificate};
@@ -133,7 +133,7 @@ pub struct Settings {
     /// Any nodes of one cluster, such as `https://drive.example.com`.
     pub addresses: Vec<String>,
     pub credentials: Credentials,
-    pub patience: Patience,
+    pub retry_policy: RetryPolicy,
     /// Certificates in PEM that are trusted beside those of the machine: CAs, or the server's own.
     pub extra_roots_pem: Vec<Vec<u8>>,
     pub user_agent: String,
@@ -174,7 +174,7 @@ struct Inner {
     accepts_zstd: Vec<AtomicBool>,
     /// Whether the last response about an upload session advertised compressed chunks.
     accepts_zstd_chunks: AtomicBool,
-    retry_policy: Patience,
+    retry_policy: RetryPolicy,
     machine: Box<dyn Machine>,
     counters: Arc<Counters>,
 }
@@ -242,7 +242,7 @@ impl Client {
             renewing: tokio::sync::Mutex::new(None),
             failed_renewals: AtomicUsize::new(0),
             is_importing: AtomicBool::new(false),
-            retry_policy: settings.patience,
+            retry_policy: settings.retry_policy,
             machine,
             counters: Arc::default(),
         })))

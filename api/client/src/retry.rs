@@ -7,7 +7,7 @@ use crate::error::Refusal;
 
 /// The retry policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Patience {
+pub struct RetryPolicy {
     /// The maximum number of attempts per address.
     pub attempts: u32,
     /// The pause before the second round of addresses; it doubles with each round.
@@ -15,7 +15,7 @@ pub struct Patience {
     pub longest_pause: Duration,
 }
 
-impl Default for Patience {
+impl Default for RetryPolicy {
     fn default() -> Self {
         Self {
             attempts: 8,
@@ -37,7 +37,7 @@ pub(crate) enum Next {
     Again { pause: Duration, fail_over: bool },
 }
 
-impl Patience {
+impl RetryPolicy {
     /// Decides what follows the failure of `attempt`, counted from 1. `jitter` is a random number.
     pub(crate) fn after(
         &self,
@@ -112,7 +112,7 @@ mod tests {
     use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo};
     use node_base::Duration;
 
-    use super::{Failure, Next, Patience};
+    use super::{Failure, Next, RetryPolicy};
     use crate::error::Refusal;
 
     fn refusal(code: ErrorCode, retry_after: Option<u64>) -> Refusal {
@@ -129,7 +129,13 @@ mod tests {
 
     fn after(attempt: u32, code: ErrorCode, is_idempotent: bool, addresses: usize) -> Next {
         let refusal = refusal(code, None);
-        Patience::default().after(attempt, &Failure::Refused(&refusal), is_idempotent, addresses, 0)
+        RetryPolicy::default().after(
+            attempt,
+            &Failure::Refused(&refusal),
+            is_idempotent,
+            addresses,
+            0,
+        )
     }
 
     #[test]
@@ -145,7 +151,7 @@ mod tests {
     fn an_unknown_outcome_is_retried_only_if_idempotent() {
         assert_eq!(after(1, ErrorCode::Unavailable, false, 3), Next::GiveUp);
         assert_ne!(after(1, ErrorCode::RateLimited, false, 3), Next::GiveUp);
-        let broken = Patience::default().after(1, &Failure::Connection, false, 1, 0);
+        let broken = RetryPolicy::default().after(1, &Failure::Connection, false, 1, 0);
         assert_eq!(broken, Next::GiveUp);
     }
 
@@ -167,7 +173,7 @@ mod tests {
     fn a_long_outage_is_reported_after_one_attempt_per_address() {
         let after = |attempt, code, addresses| {
             let refusal = refusal(code, Some(60));
-            Patience::default().after(attempt, &Failure::Refused(&refusal), true, addresses, 0)
+            RetryPolicy::default().after(attempt, &Failure::Refused(&refusal), true, addresses, 0)
         };
         assert_eq!(after(1, ErrorCode::Unavailable, 1), Next::GiveUp);
         assert_ne!(after(2, ErrorCode::Unavailable, 3), Next::GiveUp);
@@ -180,14 +186,14 @@ mod tests {
     #[test]
     fn retry_after_sets_the_pause() {
         let limited = refusal(ErrorCode::RateLimited, Some(7));
-        let next = Patience::default().after(1, &Failure::Refused(&limited), false, 3, 9);
+        let next = RetryPolicy::default().after(1, &Failure::Refused(&limited), false, 3, 9);
         let pause = Duration::from_secs(7);
         assert_eq!(next, Next::Again { pause, fail_over: false });
     }
 
     #[test]
     fn pauses_grow_to_the_longest_and_jitter_stays_within() {
-        let policy = Patience { attempts: 100, ..Patience::default() };
+        let policy = RetryPolicy { attempts: 100, ..RetryPolicy::default() };
         let next = policy.after(60, &Failure::Connection, true, 1, u64::MAX);
         let Next::Again { pause, .. } = next else { panic!("{next:?}") };
         assert!(pause >= policy.longest_pause / 2 && pause < policy.longest_pause);

@@ -18,7 +18,8 @@ use node_base::Duration;
 
 use crate::fake::{Fake, FakeMachine, answer, client, refusal};
 use crate::{
-    CallError, ChunkFrame, Client, Credentials, Keeper, Kept, Machine, Patience, Settings, Traffic,
+    CallError, ChunkFrame, Client, Credentials, Keeper, Kept, Machine, RetryPolicy, Settings,
+    Traffic,
 };
 
 const FOLDER: &str = r#"{"id":"fld_1","tenant_id":"t","share_id":"s","parent_id":null,"name":"n",
@@ -99,7 +100,7 @@ async fn a_post_whose_answer_breaks_off_is_repeated_under_the_same_key() {
     let settings = Settings {
         addresses: vec![fake.address.clone()],
         credentials: token("t"),
-        patience: Patience::default(),
+        retry_policy: RetryPolicy::default(),
         extra_roots_pem: Vec::new(),
         user_agent: "scaidrive-test".to_owned(),
     };

@@ -8,7 +8,7 @@ from unittest.mock import patch
 import pytest
 from conftest import scaidrived
 
-from scaidrive import AsyncClient, ChangeFeed, Client, Folder, NotFoundError
+from scaidrive import AsyncClient, Client, Folder, NotFoundError
 
 
 def test_methods_call_the_request_of_a_subclass(url: str, token: str, folder: Folder) -> None:
@@ -70,14 +70,6 @@ def test_an_override_of_request_can_call_methods(url: str, token: str, folder: F
 
 def test_request_accepts_an_empty_mapping(client: Client, folder: Folder) -> None:
     assert client.request("GET", f"/folders/{folder.id}", params={})["name"] == folder.name
-
-
-def test_a_feed_takes_the_arguments_of_0_4_0(client: Client, folder: Folder) -> None:
-    client = client.narrow(folder)
-    feed = ChangeFeed(client._session, None, "latest", False, token_share=client._token_share)
-    created = client.create_folder("New")
-    assert [change.name for change in feed] == ["New"]
-    assert created.id in [item.id for item in feed.reset()]
 
 
 def test_the_feed_of_all_shares_is_reset_after_a_change_of_groups(admin: Client, url: str) -> None:

@@ -44,7 +44,7 @@ export class ApiError extends ScaiDriveError {
   readonly status: number;
   /** Absent if the response came from a proxy. */
   readonly code: ErrorCode | undefined;
-  /** The cause, such as `file_locked`. Absent from OAuth, proxies and servers up to 0.4.0. */
+  /** The cause, such as `file_locked`. Absent from the errors of OAuth and proxies. */
   readonly reason: string | undefined;
   /** The values that belong to `reason`. Any of them may be absent. */
   readonly params: Record<string, unknown>;

@@ -4,7 +4,7 @@
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
-use api_client::{Client, Credentials, Patience, Settings, Transport, TransportFuture};
+use api_client::{Client, Credentials, RetryPolicy, Settings, Transport, TransportFuture};
 use api_sync_engine::Host;
 use api_sync_engine::transfer::engine::WorldMachine;
 use bytes::Bytes;
@@ -41,7 +41,7 @@ pub(super) fn connect(device: &Arc<Device>, world: &World, host: &Host) -> Clien
         addresses: addresses(device),
         credentials: Credentials { access_token, ..Credentials::default() },
         // Two devices have few attempts, so that a short outage reaches the engine as an error.
-        patience: Patience { attempts: [3, 2, 8][device.index], ..Patience::default() },
+        retry_policy: RetryPolicy { attempts: [3, 2, 8][device.index], ..RetryPolicy::default() },
         extra_roots_pem: Vec::new(),
         user_agent: "simulator".to_owned(),
     };

@@ -1,7 +1,7 @@
 //! Code and documentation use the field's standard terms instead of private jargon.
 //!
-//! The check covers comments, strings and the parts of identifiers. Only the released names in
-//! [`RELEASED`] are exempt, and inline code in Markdown.
+//! The check covers comments, strings and the parts of identifiers. Only the names in
+//! [`EXEMPT`] are exempt, and inline code in Markdown.
 
 use std::cell::LazyCell;
 use std::ops::Range;
@@ -40,7 +40,7 @@ const TERMS: &[(&[&str], &str)] = &[
     (&["outside issuer", "outside issuers"], "identity provider"),
     (&["the tables"], "the metadata store"),
 ];
-const RELEASED: &str = "tests/tidy/released-names.txt";
+const EXEMPT: &str = "tests/tidy/exempt-names.txt";
 const THIS_FILE: &str = "tests/tidy/src/vocabulary.rs";
 const GENERATED: [&str; 2] = ["deploy/openapi.json", "deploy/monitoring/dashboard.json"];
 
@@ -91,10 +91,10 @@ fn bucket(text: &[u8], word: &Range<usize>) -> usize {
     (text[word.start] & 31) as usize * 32 + (text[word.end - 1] & 31) as usize
 }
 
-/// Returns whether `found` is part of a name that `released` allows in this file.
-fn is_released(file: &TextFile, found: &Range<usize>, released: &str) -> bool {
+/// Returns whether `found` is part of a name that `exempt` allows in this file.
+fn is_exempt(file: &TextFile, found: &Range<usize>, exempt: &str) -> bool {
     let is_name = |it: char| it.is_alphanumeric() || it == '_';
-    released.lines().filter(|line| !line.starts_with('#')).any(|line| {
+    exempt.lines().filter(|line| !line.starts_with('#')).any(|line| {
         let (name, paths) = line.split_once(" @ ").unwrap_or((line, ""));
         let covers = |start: usize| {
             let after = file.text.get(start..).and_then(|rest| rest.strip_prefix(name));
@@ -106,7 +106,7 @@ fn is_released(file: &TextFile, found: &Range<usize>, released: &str) -> bool {
     })
 }
 
-fn check<'a>(files: impl IntoIterator<Item = &'a TextFile>, released: &str) -> Vec<Finding> {
+fn check<'a>(files: impl IntoIterator<Item = &'a TextFile>, exempt: &str) -> Vec<Finding> {
     let mut buckets = vec![Vec::new(); 32 * 32];
     for &(terms, instead) in TERMS {
         for &term in terms {
@@ -131,7 +131,7 @@ fn check<'a>(files: impl IntoIterator<Item = &'a TextFile>, released: &str) -> V
                     let line = before.rsplit('\n').next().unwrap_or_default();
                     file.is_markdown() && line.matches('`').count() % 2 == 1
                 };
-                if !is_code && !is_released(file, &found, released) {
+                if !is_code && !is_exempt(file, &found, exempt) {
                     let place = format!("{}:{}", file.path, index + 1);
                     findings.push(Finding::new(place, format!("\"{term}\" is jargon"), instead));
                 }
@@ -147,7 +147,7 @@ fn code_and_documentation_use_standard_terms() {
     let files = tree::files().iter().chain(&generated).filter(|file| file.path != THIS_FILE);
     let files =
         files.filter(|it| it.is_rust() || it.is_markdown() || it.path.starts_with("deploy/"));
-    assert_none(check(files, &tree::file(RELEASED).text));
+    assert_none(check(files, &tree::file(EXEMPT).text));
 }
 
 #[test]
@@ -177,9 +177,9 @@ fn similar_text_is_not_jargon() {
 }
 
 #[test]
-fn only_an_exact_released_name_is_exempt_and_only_at_its_paths() {
-    let released = "# A comment.\n\nrotten_shards\n\"stranger\" @ x/ a.rs\n";
+fn only_an_exact_name_is_exempt_and_only_at_its_paths() {
+    let exempt = "# A comment.\n\nrotten_shards\n\"stranger\" @ x/ a.rs\n";
     let text = "x.rotten_shards;\nall_rotten_shards;\nf(\"stranger\");\nstranger;\n";
     let files = ["a.rs", "b.rs"].map(|path| TextFile::planted(path, text));
-    assert_places(&check(&files, released), &["a.rs:2", "a.rs:4", "b.rs:2", "b.rs:3", "b.rs:4"]);
+    assert_places(&check(&files, exempt), &["a.rs:2", "a.rs:4", "b.rs:2", "b.rs:3", "b.rs:4"]);
 }

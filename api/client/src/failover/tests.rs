@@ -9,7 +9,7 @@ use bytes::Bytes;
 use node_base::Duration;
 
 use crate::{
-    Call, Client, Credentials, Machine, Patience, Settings, Transport, TransportBody,
+    Call, Client, Credentials, Machine, RetryPolicy, Settings, Transport, TransportBody,
     TransportFuture,
 };
 
@@ -71,7 +71,7 @@ async fn receivers(servers: &[Server], call: Call) -> Vec<&'static str> {
     let settings = Settings {
         addresses: servers.iter().map(|server| format!("http://{}", server.0)).collect(),
         credentials: Credentials::default(),
-        patience: Patience::default(),
+        retry_policy: RetryPolicy::default(),
         extra_roots_pem: Vec::new(),
         user_agent: "scaidrive-test".to_owned(),
     };

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use super::{RATE_MIN, Slot};
 use crate::fake::{Fake, answer};
 use crate::timeout::IDLE_TIMEOUT;
-use crate::{Call, Client, Credentials, Machine, Network, Patience, Payload, Settings};
+use crate::{Call, Client, Credentials, Machine, Network, Payload, RetryPolicy, Settings};
 
 /// A clock that only short pauses advance. Timeouts expire when those have added up.
 #[derive(Clone, Default)]
@@ -38,7 +38,7 @@ impl VirtualTime {
         let settings = Settings {
             addresses: vec![address.to_owned()],
             credentials: Credentials::default(),
-            patience: Patience { attempts: 1, ..Patience::default() },
+            retry_policy: RetryPolicy { attempts: 1, ..RetryPolicy::default() },
             extra_roots_pem: Vec::new(),
             user_agent: "scaidrive-test".to_owned(),
         };

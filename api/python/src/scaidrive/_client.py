@@ -70,13 +70,6 @@ class _Delegate(AsyncClient):
             _REQUESTING.reset(previous)
 
 
-class _SessionAttribute:
-    """A client's session. Unlike a property, it leaves its name free for a subclass to assign."""
-
-    def __get__(self, client: "Client | None", _owner: type) -> Any:
-        return self if client is None else client._core._session
-
-
 class Client:
     """A connection to a ScaiDrive server with one identity. Threads may share it.
 
@@ -177,10 +170,6 @@ class Client:
         ends.
         """
         return ChangeFeed(run(lambda: self._inner.changes(share, cursor=cursor, follow=follow)))
-
-    # A program for 0.4.0 passes these two to the constructor of `ChangeFeed`.
-    _session = _SessionAttribute()
-    _token_share = _blocking(AsyncClient._token_share)
 
     close = _blocking(AsyncClient.close)
     request = _blocking(AsyncClient.request)

@@ -48,7 +48,7 @@ class ApiError(ScaiDriveError):
 
     @property
     def reason(self) -> str | None:
-        """The cause, such as `file_locked`. `None` from OAuth, proxies and servers up to 0.4.0."""
+        """The cause, such as `file_locked`. `None` from OAuth and proxies."""
         return self.details.get("reason")
 
     @property

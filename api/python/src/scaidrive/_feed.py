@@ -4,7 +4,6 @@ import json
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import aclosing
-from typing import Any, overload
 
 import httpx
 
@@ -103,23 +102,9 @@ class AsyncChangeFeed(AsyncIterator[Change]):
 class ChangeFeed(Iterator[Change]):
     """An iterator over changes, oldest first. It can be iterated again for later changes."""
 
-    @overload
-    def __init__(self, feed: AsyncChangeFeed) -> None: ...
-
-    @overload
-    def __init__(
-        self,
-        session: Session,
-        share_id: str | None,
-        cursor: str | None,
-        follow: bool,
-        token_share: Callable[[], str | None],
-    ) -> None: ...
-
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        """Use `Client.changes` to get a feed. The second form is that of release 0.4.0."""
-        values = [*args, *kwargs.values()]
-        self._feed: AsyncChangeFeed = values[0] if len(values) == 1 else _open(*args, **kwargs)
+    def __init__(self, feed: AsyncChangeFeed) -> None:
+        """Use `Client.changes` to get a feed."""
+        self._feed = feed
 
     @property
     def cursor(self) -> str | None:
@@ -139,21 +124,6 @@ class ChangeFeed(Iterator[Change]):
     def reset(self) -> Iterator[File | Folder]:
         """Yields all current items, parents first. The feed then continues after that state."""
         return iterate(self._feed.reset())
-
-
-def _open(
-    session: Session,
-    share_id: str | None,
-    cursor: str | None,
-    follow: bool,
-    token_share: Callable[[], str | None],
-) -> AsyncChangeFeed:
-    feed = AsyncChangeFeed(
-        session, share_id, cursor, follow, lambda: session.runtime.offload(token_share)
-    )
-    if cursor == "latest":
-        run(lambda: feed._fetch(wait=0))
-    return feed
 
 
 async def children(

@@ -101,11 +101,6 @@ class SharingMethods(BaseClient):
         """
         if isinstance(recipients, str) or not isinstance(recipients, Iterable):
             recipients = [recipients]
-        if role in _LIMITED_ROLES:
-            # A server without these roles would ignore the field, and let an uploader read.
-            sharing = await self._session.call("GET", route("/sharing/{}/{}", *_resource(item)))
-            if "grantable_limited_roles" not in sharing:
-                raise ValueError(f"the role {role!r} needs a newer server")
         body = changed(
             recipients=[_recipient(it) for it in recipients],
             role="reader" if role in _LIMITED_ROLES else role,

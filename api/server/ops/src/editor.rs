@@ -23,9 +23,7 @@ const LIFETIME_MAX: Duration = Duration::from_secs(11 * 3_600);
 
 /// Lets an editor act as a user on one file. Permissions are still checked on every request.
 ///
-/// The token is base64url of the postcard bytes and their HMAC-SHA256. Nodes of release 0.2.0
-/// neither write nor read the fields after `expires_at`, those of 0.3.0 lack `token`, and those of
-/// 1.0.0 lack `opened`.
+/// The token is base64url of the postcard bytes and their HMAC-SHA256.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EditorGrant {
     pub tenant: TenantId,
@@ -48,9 +46,8 @@ pub struct EditorGrant {
 
 impl EditorGrant {
     fn decode(bytes: &[u8]) -> Option<Self> {
-        // An older token lacks one `None` or two. One of 0.2.0 has password epoch 0 and no name.
-        let missing: [&[u8]; 4] = [&[], &[0], &[0, 0], &[1, 0, 0, 0, 0]];
-        missing.into_iter().find_map(|end| postcard::from_bytes(&[bytes, end].concat()).ok())
+        // A token of release 1.0.0 ends before `opened`. The added byte reads as `None`.
+        postcard::from_bytes(&[bytes, &[0]].concat()).ok()
     }
 }
 
@@ -150,15 +147,27 @@ impl Files<'_> {
 
 #[cfg(test)]
 mod tests {
-    use node_base::{CredentialId, FileId, TenantId, Timestamp, UserId};
+    use node_base::{FileId, TenantId, Timestamp, UserId};
 
     use super::EditorGrant;
 
     #[test]
-    fn a_grant_of_the_previous_release_is_valid_until_the_next_password() {
-        let (file, end) = (FileId::from(3), Timestamp::from_millis(4));
-        let old = (TenantId::from(1), UserId::from(2), file, true, None::<CredentialId>, end);
-        let grant = EditorGrant::decode(&postcard::to_allocvec(&old).unwrap()).unwrap();
-        assert_eq!((grant.file, grant.expires_at, grant.password_epoch), (file, end, Some(0)));
+    fn a_grant_is_read_with_and_without_its_last_field() {
+        let mut grant = EditorGrant {
+            tenant: TenantId::from(1),
+            user: UserId::from(2),
+            file: FileId::from(3),
+            may_write: true,
+            credential: None,
+            expires_at: Timestamp::from_millis(4),
+            password_epoch: Some(5),
+            writable_name: None,
+            token: None,
+            opened: None,
+        };
+        let bytes = postcard::to_allocvec(&grant).unwrap();
+        assert_eq!(EditorGrant::decode(&bytes[..bytes.len() - 1]).as_ref(), Some(&grant));
+        grant.opened = Some(Timestamp::from_millis(6));
+        assert_eq!(EditorGrant::decode(&postcard::to_allocvec(&grant).unwrap()), Some(grant));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use api_client::{BuildError, Client, Credentials, Network, Patience, Settings, TlsProblem};
+use api_client::{BuildError, Client, Credentials, Network, RetryPolicy, Settings, TlsProblem};
 use api_language::Message;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -61,7 +61,7 @@ impl Connector {
         addresses: Vec<String>,
         credentials: Credentials,
     ) -> Result<Client, Failure> {
-        let mut retries = Patience::default();
+        let mut retries = RetryPolicy::default();
         if self.is_desktop {
             retries.attempts = DESKTOP_ATTEMPTS;
         }
@@ -70,7 +70,7 @@ impl Connector {
 
     /// Returns a client that sends no token and does not retry.
     pub(super) fn probe(&self, url: &str) -> Result<Client, Failure> {
-        let once = Patience { attempts: 1, ..Patience::default() };
+        let once = RetryPolicy { attempts: 1, ..RetryPolicy::default() };
         self.build(vec![url.to_owned()], Credentials::default(), once)
     }
 
@@ -89,14 +89,14 @@ impl Connector {
         &self,
         addresses: Vec<String>,
         credentials: Credentials,
-        retries: Patience,
+        retries: RetryPolicy,
     ) -> Result<Client, Failure> {
         let preset = preset::current().certificate_for(&addresses);
         let extra_roots_pem = self.ca_file.iter().cloned().chain(preset).collect();
         let settings = Settings {
             addresses,
             credentials,
-            patience: retries,
+            retry_policy: retries,
             extra_roots_pem,
             user_agent: format!("scaidrive/{}", env!("CARGO_PKG_VERSION")),
         };

@@ -6,7 +6,7 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
-use api_client::{Client, Credentials, Patience, Settings};
+use api_client::{Client, Credentials, RetryPolicy, Settings};
 use api_sync::native::{self, NativeFileSystem};
 use api_sync_engine::failure::Failure;
 use api_sync_engine::host::{Directories, Host, HostConfig};
@@ -90,7 +90,7 @@ impl Person {
         let settings = Settings {
             addresses: vec![self.address.clone()],
             credentials: Credentials::default(),
-            patience: Patience { attempts: 2, ..Patience::default() },
+            retry_policy: RetryPolicy { attempts: 2, ..RetryPolicy::default() },
             extra_roots_pem: Vec::new(),
             user_agent: "test".to_owned(),
         };

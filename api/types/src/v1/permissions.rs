@@ -224,13 +224,11 @@ pub struct SetInheritance {
 /// Options for turning inheritance off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[non_exhaustive]
 pub struct InheritanceQuery {
     /// When inheritance is turned off, or is off already, owners lose the right to manage the item
     /// and what inherits from it. The caller keeps that right on items that they can read. Turning
-    /// inheritance on gives it back. Without this parameter, that applies from feature level 6.
-    /// With `true`, the request is refused below that level. With `false` in the URL, owners keep
-    /// their right. The Rust client sends only `true`.
+    /// inheritance on gives it back. Default: true. With `false` in the URL, owners keep their
+    /// right. The Rust client sends only `true`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub limit_owners: bool,
 }

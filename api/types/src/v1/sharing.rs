@@ -254,8 +254,7 @@ pub struct Sharing {
     pub grants: Vec<AccessGrant>,
     /// The requests that the caller can answer.
     pub requests: Vec<AccessRequest>,
-    /// True until every node is upgraded. Meanwhile, only the routes for members and ACL entries
-    /// change access.
+    /// Always false.
     pub awaits_upgrade: bool,
     /// One entry for each user and group with a current grant. Without `MANAGE_PERMISSIONS`, only
     /// for the caller, their groups and their recipients.
@@ -269,13 +268,13 @@ pub struct Sharing {
     /// Whether a restriction, here or above, has ended the right of owners to manage their items.
     #[serde(default)]
     pub limits_owners: bool,
-    /// False until every node is upgraded. Meanwhile, `limit_owners` is refused.
+    /// Always true.
     #[serde(default)]
     pub can_limit_owners: bool,
     /// Whether the caller can give recipients only the access that they have to the parent folder.
     #[serde(default)]
     pub is_limited_to_existing_access: bool,
-    /// False until every node is upgraded. Meanwhile, every grant includes the history.
+    /// Always true.
     #[serde(default)]
     pub can_hide_history: bool,
     /// The limited roles that the caller can give.

@@ -4,7 +4,6 @@ import { KeyRound, Plus, Trash2 } from 'lucide-react';
 import type { ComponentType, ReactNode } from 'react';
 
 import { api, type Schemas, unwrap } from '../api/client';
-import { UserError } from '../api/errors';
 import { Button, IconButton } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { formText, Select, TextField } from '../components/Field';
@@ -129,17 +128,14 @@ export function createCredential(
 ): void {
   const submit = async (form: FormData) => {
     const scopes = formText(form, 'scopes');
-    const resource_id = formFolder(form);
     const created = await unwrap(
       create({
         name: formText(form, 'name'),
         scopes: scopes ? scopes.split(' ') : undefined,
         expires_at: formDeadline(form, 'expires_at') ?? undefined,
-        resource_id,
+        resource_id: formFolder(form),
       }),
     );
-    // During an upgrade, a node of an earlier release ignores the folder.
-    if (resource_id && !created.limit) throw new UserError(text.folder.unsupported);
     dialogs.open((onClose) => (
       <Dialog
         title={created.name}

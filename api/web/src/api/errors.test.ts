@@ -4,22 +4,9 @@ import { expect, test } from 'vitest';
 import { commonText } from '../messages';
 import { ApiError, describeError, toAppError, UserError } from './errors';
 
-test('a released server’s quota error says whose quota is full', () => {
-  const ask = 'Ask them to free space, or an administrator to raise the quota.';
-  const shown = [
-    'This exceeds your quota: 0 B of 1 KiB is free.',
-    `This exceeds the quota that applies to the file's owner. ${ask}`,
-    `This exceeds the quota of your sponsor, who invited you. ${ask}`,
-  ].map((detail) => describeError({ code: 'QUOTA_EXCEEDED' }, detail));
-  const { quota, quotaNames, quotaOfOwner, quotaOfSponsor } = commonText.errors;
-  expect(shown).toEqual([`${quotaNames.user} ${quota}`, quotaOfOwner, quotaOfSponsor]);
-});
-
 test('a copy that cannot fit shows its size, and no advice about the trash', () => {
-  const detail =
-    "This exceeds the share's quota: 83.0 KiB is needed, and 19.5 KiB of 19.5 KiB is free. " +
-    'Ask an administrator for more space.';
-  expect(describeError({ code: 'QUOTA_EXCEEDED' }, detail)).toBe(
+  const params = { needed_bytes: 83 * 1024 };
+  expect(describeError({ code: 'QUOTA_EXCEEDED', params }, 'Reworded.')).toBe(
     'There is not enough storage. Space needed: 85 kB. Ask an administrator for more.',
   );
 });
@@ -36,6 +23,7 @@ test('the reason decides, whatever the message says', () => {
   const quota = (params: Record<string, unknown>) =>
     describeError({ code: 'QUOTA_EXCEEDED', reason: 'quota_exceeded', params }, 'Reworded.');
   expect(quota({ open_uploads: 1 })).toBe(errors.quotaReserved);
+  expect(quota({ level: 'user' })).toBe(`${errors.quotaNames.user} ${errors.quota}`);
   expect(quota({ owner: 'sponsor' })).toBe(errors.quotaOfSponsor);
   expect(quota({ owner: 'share_owner' })).toBe(errors.quotaOfOwner);
   const figures = { free_bytes: 0, limit_bytes: 1_000_000, needed_bytes: 1536, needs_more: true };
@@ -43,10 +31,9 @@ test('the reason decides, whatever the message says', () => {
     'The quota of this location is not enough. 0 B of 1 MB is free. Space needed: ≥ 1.5 kB. ' +
       'Ask an administrator for more.',
   );
-  const [code, released] = ['ALREADY_RUNNING', 'It is locked by Ann.'] as const;
+  const [code, detail] = ['ALREADY_RUNNING', 'It is locked by Ann.'] as const;
   expect(describeError({ code, reason: 'file_locked' }, 'Reworded.')).toBe(errors.locked);
-  expect(describeError({ code }, released)).toBe(errors.locked);
-  expect(describeError({ code, reason: 'future' }, released)).toBe(released);
+  expect(describeError({ code, reason: 'future' }, detail)).toBe(detail);
 });
 
 test('a size limit is in decimal units', () => {
@@ -58,11 +45,9 @@ test('a size limit is in decimal units', () => {
 
 test('a refusal does not speak of ACL entries', () => {
   const detail = 'You do not have permission to do this. An ACL entry can deny access.';
-  for (const reason of ['access_denied', undefined]) {
-    expect(describeError({ code: 'PERMISSION_DENIED', reason }, detail)).toBe(
-      'You do not have permission to do this. Ask the owner or an administrator.',
-    );
-  }
+  expect(describeError({ code: 'PERMISSION_DENIED', reason: 'access_denied' }, detail)).toBe(
+    'You do not have permission to do this. Ask the owner or an administrator.',
+  );
 });
 
 test.each([

@@ -3,9 +3,9 @@ import { ApiError as PackageError, NetworkError, type Schemas } from 'scaidrive'
 import { formatBytes } from '../format';
 import { commonText, errorsText, locale, scanningText } from '../messages';
 import { knownOr } from './enums';
-import { type Reason, reasonFromReleasedWording } from './releasedWording';
 
 type ErrorBody = Schemas['ErrorBody'];
+type Reason = Pick<ErrorBody['error'], 'reason' | 'params'>;
 export type ErrorCode = Schemas['ErrorCode'];
 
 const { errors } = commonText;
@@ -48,12 +48,11 @@ export function describeError(
   error: Reason & { code: ErrorCode },
   detail: ErrorBody['detail'],
 ): string {
-  const { code } = error;
+  const { code, reason, params } = error;
   const text = typeof detail === 'string' ? detail : detail.map((field) => field.msg).join(' ');
   // An item of a batch names its invalid field first, as in "name: a name cannot…".
   const sentence = text.replace(/^\w+: /, '').replace(/^./, (first) => first.toUpperCase());
   const english = /[.!?]$/.test(sentence) ? sentence : `${sentence}.`;
-  const { reason, params } = error.reason ? error : reasonFromReleasedWording(code, english);
   if (code === 'QUOTA_EXCEEDED') return describeQuota(params);
   // The errors of a batch's items have no code of their own for a lock.
   if (reason === 'file_locked') return errors.locked;

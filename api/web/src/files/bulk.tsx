@@ -142,7 +142,7 @@ export async function runBulk(
 export function reasonOf(error: Schemas['ItemError']): string {
   if (error.code === 'PRECONDITION_FAILED') return text.changedSince;
   if (error.code === 'TRASHED') return text.itemOrFolderTrashed;
-  return describeError({ ...error, reason: error.reason ?? 'unspecified' }, error.detail);
+  return describeError(error, error.detail);
 }
 
 function Failures({ failures }: { failures: Failure[] }) {

@@ -3,7 +3,6 @@ import { skipToken, useQuery } from '@tanstack/react-query';
 import { createContext } from 'react';
 
 import { api, fetchAll } from '../api/client';
-import { ApiError } from '../api/errors';
 import { useMe } from '../api/queries';
 import type { Place } from './items';
 import { type Lock, REFETCH_MS } from './locks';
@@ -18,20 +17,14 @@ export async function fetchOpenMarks(
   { shareId: id, folderId: folder_id }: Place,
   me: string,
 ): Promise<Lock[]> {
-  try {
-    const marks = await fetchAll(
-      (page) =>
-        api.GET('/api/v1/shares/{id}/open-files', {
-          params: { path: { id }, query: { ...page, folder_id } },
-        }),
-      (page) => page.locks,
-    );
-    return marks.filter((mark) => mark.holder_id !== me);
-  } catch (error) {
-    // A node of an earlier release lacks the route.
-    if (error instanceof ApiError && error.status === 404) return NONE;
-    throw error;
-  }
+  const marks = await fetchAll(
+    (page) =>
+      api.GET('/api/v1/shares/{id}/open-files', {
+        params: { path: { id }, query: { ...page, folder_id } },
+      }),
+    (page) => page.locks,
+  );
+  return marks.filter((mark) => mark.holder_id !== me);
 }
 
 export function useFolderOpenMarks(folder: Place | undefined): Lock[] {

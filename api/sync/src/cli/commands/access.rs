@@ -252,12 +252,8 @@ async fn membership(
 }
 
 async fn preview(cli: &Cli, client: &Client, changes: Vec<AccessChange>) -> Result<(), Failure> {
-    let query = match changes.iter().find(|change| change.set_inheritance.is_some()) {
-        Some(AccessChange { resource_type, resource_id, .. }) => {
-            Box::pin(super::acl::restriction_options(client, *resource_type, resource_id)).await
-        }
-        None => InheritanceQuery::default(),
-    };
+    let limit_owners = changes.iter().any(|change| change.set_inheritance.is_some());
+    let query = InheritanceQuery { limit_owners };
     let mut request = AccessPreviewRequest { changes, limit: Some(PREVIEW_PAGE), offset: None };
     let mut preview = client.preview_access(&request, query).await?.preview;
     for offset in

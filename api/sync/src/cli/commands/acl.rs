@@ -398,10 +398,7 @@ async fn inherit(
     }
     let change =
         SetInheritance { inherit_from_parent: on, copy_inherited: copy, keep_caller: true };
-    let query = match on {
-        true => InheritanceQuery::default(),
-        false => Box::pin(restriction_options(client, resource.kind, &resource.id)).await,
-    };
+    let query = InheritanceQuery { limit_owners: !on };
     let mut ended = EndedLinks::default();
     if !on {
         let unchanged = AccessChange::of(resource.kind, &resource.id);
@@ -411,29 +408,10 @@ async fn inherit(
     let change = client.set_inheritance_with(resource.kind, &resource.id, &change, query).await?;
     ended.settle(cli, client).await?;
     if !on {
-        if !query.limit_owners {
-            cli.output.message(
-                "warning: members can still change the permissions of the items that they own \
-                 there; repeat this command when the server is upgraded",
-            );
-        }
         Box::pin(warn_about_links(cli, client, &resource)).await;
     }
     let state = if on { "on" } else { "off" };
     cli.output.show(&change, || vec![format!("inheritance is {state} for {path}")])
-}
-
-/// Returns the options that limit owners, if the server can do that.
-pub(super) async fn restriction_options(
-    client: &Client,
-    kind: ResourceType,
-    id: &str,
-) -> InheritanceQuery {
-    let mut query = InheritanceQuery::default();
-    // A failed request must not weaken the restriction.
-    let sharing = client.sharing(kind, id).await.ok();
-    query.limit_owners = sharing.is_none_or(|sharing| sharing.can_limit_owners);
-    query
 }
 
 /// Says what a restriction means for links. If one still opens the item, names those on it and

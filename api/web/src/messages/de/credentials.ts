@@ -21,7 +21,6 @@ export const credentialsText = {
     only: (name: string) => `Nur „${name}“`,
     choose: 'Öffnen Sie den Teamordner oder Ordner, für den es gelten soll.',
     gone: 'Sein Ordner ist gelöscht oder nicht mehr zugänglich.',
-    unsupported: 'Der Server kann App-Passwörter noch nicht beschränken. Widerrufen Sie dieses.',
   },
   accountAccess: 'Wie das Dienstkonto',
   username: 'Benutzername',

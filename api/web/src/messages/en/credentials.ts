@@ -20,7 +20,6 @@ export const credentialsText = {
     only: (name: string) => `Only “${name}”`,
     choose: 'Open the team folder or folder that it may reach.',
     gone: 'Its folder is deleted or no longer accessible.',
-    unsupported: 'The server cannot limit app passwords yet. Revoke this one.',
   },
   accountAccess: 'Same as the service account',
   username: 'User name',

@@ -21,7 +21,6 @@ export const credentialsText = {
     only: (name: string) => `Solo «${name}»`,
     choose: 'Abre la carpeta de equipo o la carpeta a la que puede acceder.',
     gone: 'Su carpeta se eliminó o ya no es accesible.',
-    unsupported: 'El servidor aún no puede limitar estas contraseñas. Revoca esta.',
   },
   accountAccess: 'Igual que la cuenta de servicio',
   username: 'Nombre de usuario',

@@ -21,7 +21,6 @@ export const credentialsText = {
     only: (name: string) => `Uniquement «\u00a0${name}\u00a0»`,
     choose: 'Ouvrez le dossier d’équipe ou le dossier auquel il peut accéder.',
     gone: 'Son dossier est supprimé ou n’est plus accessible.',
-    unsupported: 'Le serveur ne peut pas encore limiter ces mots de passe. Révoquez celui-ci.',
   },
   accountAccess: 'Comme le compte de service',
   username: 'Nom d’utilisateur',

@@ -21,7 +21,6 @@ export const credentialsText = {
     only: (name: string) => `Alleen ‘${name}’`,
     choose: 'Open de teammap of map waartoe het toegang mag hebben.',
     gone: 'De map is verwijderd of niet meer toegankelijk.',
-    unsupported: 'De server kan app-wachtwoorden nog niet beperken. Trek dit wachtwoord in.',
   },
   accountAccess: 'Zoals het serviceaccount',
   username: 'Gebruikersnaam',

@@ -141,7 +141,7 @@ fn explain(decision: &access::Explained) -> Explained {
         access::Reason::ItemOwner | access::Reason::ShareManager => plain(Reason::Owner),
         access::Reason::Administrator => plain(Reason::Administrator),
         access::Reason::Scope => plain(Reason::Scope),
-        // Released clients fail on a reason that they do not know.
+        // Generated clients would fail on a new reason.
         access::Reason::ShareSetting => Explained {
             ace_type: Some(AceType::Allow),
             resource_type: Some(ResourceType::Share),

@@ -183,7 +183,7 @@ impl Authenticator {
         if let Some(wipe) = self.find_wipe(token_id(secret)).await? {
             return Ok(Some(wipe));
         }
-        // The session has no record of this token, as for all that version 0.4.0 issued.
+        // The session has no record of this token, as after a restore from an earlier backup.
         let Ok(token) = Unverified::parse(secret) else { return Ok(None) };
         let Some(session) = token.claimed_session() else { return Ok(None) };
         let is_proven = match self.own() {

@@ -123,7 +123,7 @@ pub fn user(tenant: TenantId, id: UserId, row: &rows::User, quota_bytes: Option<
         admin_role: row.admin_role.map(admin_role),
         quota_bytes,
         provisioning_source: match row.source {
-            // Released clients fail on a source that they do not know.
+            // `is_guest` marks a guest. Generated clients would fail on a new source.
             rows::ProvisioningSource::BuiltIn
             | rows::ProvisioningSource::Admin
             | rows::ProvisioningSource::Guest => ProvisioningSource::Manual,
