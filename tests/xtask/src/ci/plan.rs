@@ -289,6 +289,7 @@ impl<'a> Plan<'a> {
             .with_inputs(Vec::new(), |path| !path.ends_with(".rs") && !path.ends_with(".md"))
     }
 
+    /// No analyser checks types: Debian 12 and conda-forge package neither PHPStan nor Psalm.
     fn php_lints(&self) -> Suite {
         const EXPORTER: &str = "api/import/nextcloud/";
         let mut command = Command::new("phpcs");
