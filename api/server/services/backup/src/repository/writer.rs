@@ -140,7 +140,7 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    /// Adds all rows of the cluster. The caller must keep a garbage collection pin from before this call.
+    /// Adds all rows of the cluster. The caller must already hold a garbage collection pin.
     ///
     /// # Errors
     /// If the cluster or the target fails.
