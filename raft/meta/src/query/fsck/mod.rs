@@ -72,7 +72,7 @@ fn compare(
     trees::usages(tables, tenant, &mut ledger)?;
     audit_chain(tables, tenant, &mut ledger)?;
     for (table, key) in raft_schema::table::orphans(tables, tenant)? {
-        let key = hex::encode(key);
+        let key = hex::encode(key).into();
         ledger.stored(Subject::Orphan { table, key }, 1);
     }
     Ok(ledger)
