@@ -1,13 +1,14 @@
 //! The table of features that wait for a [feature level](crate::level).
 //!
 //! Code compares the active level with one of these constants, never with a number. Each comment
-//! says what holds from that level on, and tidy's `levels` copies it into the manual. Append new
-//! features with the newest level. The level of a released feature never changes.
+//! says what holds from that level on. Append new features with the newest level. The level of a
+//! released feature never changes.
+//!
+//! A node serves only from [`SERVING_LEVEL`](crate::SERVING_LEVEL) on. Features up to that level
+//! are listed only if the replay of an old log, or Raft before the node serves, depends on them.
 
 /// Visitors of links, and the system itself, can propose commands.
 pub const LINKS: u32 = 2;
-/// Long operations, such as the move of a large folder, run as jobs.
-pub const JOBS: u32 = 2;
 /// The checks of a move or a deletion examine a folder of any size.
 pub const LARGE_SUBTREES: u32 = 2;
 /// No folder can be created or moved below the greatest depth.
@@ -16,28 +17,14 @@ pub const DEPTH_LIMIT: u32 = 2;
 pub const CONFLICT_ARRIVAL_TIMES: u32 = 2;
 /// API keys and app passwords are stored, and end with their user.
 pub const CREDENTIALS: u32 = 2;
-/// A user's groups follow the claims of the identity provider.
-pub const CLAIMED_GROUPS: u32 = 2;
 /// Memberships with an end date are indexed by that date.
 pub const MEMBERSHIP_EXPIRY: u32 = 2;
 /// An operator can set quotas on a node, without a user's token.
 pub const NODE_QUOTAS: u32 = 2;
-/// Nodes exchange their counts of requests.
-pub const SHARED_RATE_LIMITS: u32 = 2;
 /// An audit event can have an actor that is not a user.
 pub const AUDIT_ACTORS: u32 = 2;
-/// Nodes collect audit events, such as reads, and store them in batches.
-pub const BUFFERED_AUDIT_EVENTS: u32 = 2;
-/// A tenant can have legal holds and retention policies.
-pub const COMPLIANCE: u32 = 2;
 /// A folder's WebDAV ETag ignores changes elsewhere in its share.
 pub const FOLDER_STAMPS: u32 = 2;
-/// The cluster records which nodes can send mail.
-pub const MAIL_SENDERS: u32 = 2;
-/// Results that are computed from a file's content are stored.
-pub const DERIVED_RESULTS: u32 = 2;
-/// A node can read several shards from a peer in one request.
-pub const BATCHED_SHARD_READS: u32 = 2;
 
 /// A file that an application saves by renaming keeps its history and restrictions.
 pub const SAVES: u32 = 3;
@@ -55,18 +42,12 @@ pub const PROVISIONING_SCOPE: u32 = 3;
 pub const PASSWORD_EPOCHS: u32 = 3;
 /// A service account cannot be given a password.
 pub const PASSWORDLESS_SERVICE_ACCOUNTS: u32 = 3;
-/// A sign-in updates the user's name and address from the provider.
-pub const PROVIDER_PROFILES: u32 = 3;
 /// A provisioned group whose name is taken gets another name.
 pub const EXTERNAL_GROUP_NAMES: u32 = 3;
-/// A user's language is stored.
-pub const USER_LANGUAGES: u32 = 3;
 /// A suspension that would lock out its administrator is refused.
 pub const LOCKOUT_CHECK: u32 = 3;
 /// A tenant can be deleted.
 pub const TENANT_DELETION: u32 = 3;
-/// A tenant can be exported and imported.
-pub const TENANT_ARCHIVES: u32 = 3;
 /// A user without full control of a link can only disable it.
 pub const LINK_CONTROL: u32 = 3;
 /// An item can only be given to an owner who can read it.
@@ -77,33 +58,15 @@ pub const RESTORE_CHECKS: u32 = 3;
 pub const RETENTION_FROM_CONTENT: u32 = 3;
 /// Connector runs list their paths, and report newly held deletions.
 pub const CONNECTOR_RUN_DETAILS: u32 = 3;
-/// A connector remembers the items that have left its target.
-pub const CONNECTOR_DEPARTURES: u32 = 3;
 /// Changes in a connector's target respect its imported permissions.
 pub const MIRRORED_PERMISSIONS: u32 = 3;
-/// The cluster runs backups on a schedule.
-pub const SCHEDULED_BACKUPS: u32 = 3;
-/// Content can be encrypted at rest.
-pub const ENCRYPTION: u32 = 3;
-/// Search can use the multilingual embedding model.
-pub const MULTILINGUAL_MODEL: u32 = 3;
 
-/// A node can ask its peers for their problems.
-pub const PEER_PROBLEMS: u32 = 4;
 /// A node announces its new address to the other members.
 pub const ADDRESS_ANNOUNCEMENTS: u32 = 4;
 /// Jumps of the clock are recorded, and can be confirmed or reset.
 pub const CLOCK_JUMPS: u32 = 4;
-/// The cluster orders TLS certificates with ACME.
-pub const CERTIFICATES: u32 = 4;
 /// Damage in backups is recorded, and backups can be pruned on request.
 pub const BACKUP_FINDINGS: u32 = 4;
-/// The credentials of a backup target can include a session token.
-pub const BACKUP_SESSION_TOKENS: u32 = 4;
-/// Lost files can be repaired from a backup.
-pub const FILE_REPAIR: u32 = 4;
-/// A restore from a backup applies the restrictions made since then.
-pub const LATER_RESTRICTIONS: u32 = 4;
 /// Cursors and sign-ins survive the move of a suspended tenant.
 pub const TRANSFER_CONTINUITY: u32 = 4;
 /// A tenant's export or import can continue without unreadable content.
@@ -128,8 +91,6 @@ pub const SHARED_FOLDER: u32 = 4;
 pub const LINK_SENDERS: u32 = 4;
 /// Users get notices, and can follow items.
 pub const NOTICES: u32 = 4;
-/// Files have comments.
-pub const COMMENTS: u32 = 4;
 /// Items have attributes.
 pub const ATTRIBUTES: u32 = 4;
 /// Audit events and changes name the assistant that made them.
@@ -183,14 +144,8 @@ pub const KEPT_ATTRIBUTES: u32 = 5;
 pub const UNIQUE_TAGS: u32 = 5;
 /// Compliance patterns also select names in another Unicode form.
 pub const UNICODE_PATTERNS: u32 = 5;
-/// The cluster records which version an office editor has loaded.
-pub const EDITOR_BASES: u32 = 5;
 /// Users can rename the items that are shared with them, for themselves.
 pub const OWN_NAMES: u32 = 5;
-/// A tenant can have a default quota for its users.
-pub const DEFAULT_QUOTA: u32 = 5;
-/// The product's name, logo and colour can be replaced.
-pub const BRANDING: u32 = 5;
 /// Exchanged tokens can be revoked. Locks and uploads end with a narrowed token.
 pub const TOKEN_BINDINGS: u32 = 5;
 /// Requiring single sign-on ends password sessions at once.
@@ -199,8 +154,6 @@ pub const PASSWORD_SIGN_OUT: u32 = 5;
 pub const LASTING_DEVICES: u32 = 5;
 /// A revoked app password is listed before any wipe is ordered.
 pub const MISSED_WIPES: u32 = 5;
-/// A directory can check passwords, and can be on a private network.
-pub const DIRECTORY_SIGN_IN: u32 = 5;
 /// A directory sync lists changes for review. Its links outlast a disconnect.
 pub const DIRECTORY_REVIEWS: u32 = 5;
 /// A mail server can be stored in the cluster.
@@ -215,31 +168,19 @@ pub const CONNECTOR_TARGETS: u32 = 5;
 pub const CONNECTOR_REVIEWS: u32 = 5;
 /// Layout changes can be staged, and single drives can be drained.
 pub const LAYOUT_POLICY: u32 = 5;
-/// A node can ask its peers about their drives and shard placement.
-pub const STORAGE_REPORTS: u32 = 5;
 /// A node can ask its peers whether they have space for metadata.
 pub const SPACE_QUERY: u32 = 5;
-/// Replaced shards are purged early, because reads follow a chunk's new copy.
-pub const EARLY_PURGE: u32 = 5;
-/// An ACME order outlasts an outage of the certificate authority.
-pub const KEPT_ORDERS: u32 = 5;
 /// Restoring a cluster from a backup also pauses links and purges.
 pub const RESTORE_PAUSES_LINKS: u32 = 5;
 
 /// A new item gets another's restrictions only on a fact, and the reason is stored.
 pub const RESTRICTION_FACTS: u32 = 6;
-/// A sync client can mark a document as open, which blocks no write.
-pub const OPEN_MARKS: u32 = 6;
-/// Each drive records how far the metadata has advanced, which exposes an older copy.
-pub const DRIVE_POSITIONS: u32 = 6;
 /// A connector remembers who could read an item at its source, and republishes an open one.
 pub const CONNECTOR_READERS: u32 = 6;
 /// A connector remembers since when files are locked. Only a lasting lock is a problem.
 pub const CONNECTOR_LOCKS: u32 = 6;
 /// A retention policy's entry can be removed from a file with imported permissions.
 pub const MIRRORED_RETENTION: u32 = 6;
-/// A directory password that was accepted soon after a change is checked again.
-pub const PASSWORD_RECHECKS: u32 = 6;
 /// Users get mail when a new password revokes their app passwords.
 pub const REVOCATION_MAIL: u32 = 6;
 /// A directory sync reports that a guest has a user's new address.
@@ -252,10 +193,6 @@ pub const DIRECTORY_EFFECTS: u32 = 6;
 pub const MIRRORED_MOVES: u32 = 6;
 /// What a connector keeps back is listed, reported to its author, and can be released.
 pub const KEPT_BACK_ITEMS: u32 = 6;
-/// A tenant can turn the web app's offline files off, and set their expiry.
-pub const OFFLINE_POLICY: u32 = 6;
-/// A restriction can end the right of the items' owners to manage permissions.
-pub const OWNER_LIMITS: u32 = 6;
 /// A browser's sign-in can be wiped.
 pub const BROWSER_WIPES: u32 = 6;
 /// Data can be imported from another system. Addresses in `.invalid` get no mail.
@@ -268,12 +205,8 @@ pub const GROUP_LOGS: u32 = 6;
 pub const ASSISTANT_EDITS: u32 = 6;
 /// The refusal to recover a tenant names the adoption of its paused credentials.
 pub const ADOPTION_HINT: u32 = 6;
-/// The shards of a plaintext stripe carry a fast checksum of the whole chunk.
-pub const CHUNK_CHECKSUMS: u32 = 6;
 /// A snapshot follows the writes that are applied while it is sent.
 pub const MOVING_SNAPSHOTS: u32 = 6;
-/// A node can ask a peer to confirm several shards in one request.
-pub const BATCHED_CONFIRMATIONS: u32 = 6;
 /// A request for access reaches a person who can answer it, or else the administrators.
 pub const REQUEST_APPROVERS: u32 = 6;
 /// Sharing is refused if a deny entry would keep the recipient from reading the item.

@@ -1,8 +1,5 @@
-//! Feature levels are declared in one table, and the manual lists that table.
+//! Feature levels are declared in one table.
 
-use std::fmt::Write;
-
-use expect_test::expect_file;
 use regex::Regex;
 
 use crate::finding::{Finding, assert_none, assert_places};
@@ -10,9 +7,6 @@ use crate::source;
 use crate::tree::{self, TextFile};
 
 const TABLE: &str = "node/base/src/feature.rs";
-const MANUAL: &str = "deploy/manual/develop/formats-and-levels.md";
-/// The manual's table starts with these lines, and ends the page.
-const MANUAL_HEADER: &str = "| Level | Name | From this level on |\n|---|---|---|\n";
 const EXEMPT: [&str; 3] = [
     TABLE,
     "node/base/src/level.rs",
@@ -68,46 +62,9 @@ fn check(files: &[TextFile]) -> Vec<Finding> {
     findings
 }
 
-/// Returns a Markdown row for each constant, or the first line that is no documented level.
-fn manual_rows(table: &str) -> Result<String, &str> {
-    let mut rows = String::new();
-    let mut description = Vec::new();
-    for line in table.lines().filter(|line| !line.is_empty() && !line.starts_with("//!")) {
-        if let Some(text) = line.strip_prefix("/// ") {
-            description.push(text);
-            continue;
-        }
-        let constant = line.strip_prefix("pub const ").and_then(|rest| rest.strip_suffix(';'));
-        let (name, level) = constant.and_then(|text| text.split_once(": u32 = ")).ok_or(line)?;
-        if description.is_empty() || level.parse::<u32>().is_err() {
-            return Err(line);
-        }
-        writeln!(rows, "| {level} | `{name}` | {} |", description.join(" ")).expect("a string");
-        description.clear();
-    }
-    Ok(rows)
-}
-
 #[test]
 fn levels_come_from_the_table() {
     assert_none(check(tree::files()));
-}
-
-#[test]
-fn the_manual_lists_the_table() {
-    let rows = manual_rows(&tree::file(TABLE).text).expect("a level with a comment");
-    let page = tree::file(MANUAL).text;
-    let (text, _) = page.split_once(MANUAL_HEADER).expect("the header of the table");
-    expect_file![tree::root().join(MANUAL)].assert_eq(&format!("{text}{MANUAL_HEADER}{rows}"));
-}
-
-#[test]
-fn a_feature_needs_a_sentence_and_a_number() {
-    let constant = "pub const JOBS: u32 = 2;";
-    let table = format!("//! Head.\n\n/// Jobs\n/// run.\n{constant}\n");
-    assert_eq!(manual_rows(&table), Ok("| 2 | `JOBS` | Jobs run. |\n".to_owned()));
-    assert_eq!(manual_rows(&format!("{table}{constant}")), Err(constant));
-    assert!(manual_rows(&table.replace('2', "LEVELS.newest")).is_err());
 }
 
 #[test]

@@ -8,12 +8,13 @@ pub mod target;
 
 use std::collections::BTreeSet;
 
-use node_base::{ConnectorId, JobId, NamePolicy, ShareId, TenantId, UserId, feature};
+use node_base::{ConnectorId, JobId, NamePolicy, ShareId, TenantId, UserId};
 use raft_schema::actor::{Actor, ConnectorActor};
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::command::connector::{ImportedAcl, ImportedEntry};
 use raft_schema::outcome::{Refusal, ResourceKind};
+use raft_schema::table;
 use raft_schema::table::acl::{Acls, Target};
 use raft_schema::table::belonging::Belonging;
 use raft_schema::table::change::ShareFeeds;
@@ -28,7 +29,6 @@ use raft_schema::table::item::{Body, Children, File, Item, ItemId, Items, Parent
 use raft_schema::table::job::ActiveJobs;
 use raft_schema::table::people::{AdminRole, Groups, Principal};
 use raft_schema::table::restore::Integration;
-use raft_schema::table::{self, level};
 use raft_schema::tables::{Reader, TableError};
 
 use super::Denied;

@@ -7,10 +7,10 @@ use std::sync::{Arc, PoisonError};
 use node_base::{Duration, TenantId};
 use node_world::BoxFuture;
 use raft_meta::command::mail::SetServer;
-use raft_meta::field;
 use raft_meta::mail_server::MailServer;
 use raft_meta::query::{self, mail};
 use raft_meta::secret::SealedSecret;
+use raft_meta::{Refusal, field};
 
 use super::{
     DeliveryError, DeliveryErrorKind, MailOps, MailState, MailTransport, Mailer, OutgoingMail, text,

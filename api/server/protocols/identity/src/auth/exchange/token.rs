@@ -5,6 +5,7 @@
 //! revoked. Earlier releases do not know the prefix and reject the token.
 
 use api_http::error::ApiError;
+use api_ops::credentials;
 use api_ops::meta::command::identity::RevokeExchangedToken;
 use api_ops::meta::query::credential::is_within;
 use api_ops::meta::query::people::admit_actor;
@@ -15,7 +16,6 @@ use api_ops::meta::{
     Delegation, Reader, Refusal, Scopes, TableError, TokenExchange, TokenLimit, UserCaller,
 };
 use api_ops::secrets::UnsealError;
-use api_ops::{OpError, credentials};
 use api_types::v1::error::ErrorCode;
 use axum::response::{IntoResponse, Response};
 use futures_util::future::BoxFuture;
