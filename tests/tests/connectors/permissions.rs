@@ -101,6 +101,9 @@ fn map_accounts(admin: &Admin, connector: &Connector) -> Vec<String> {
     let put = |table: &str| admin.send("PUT", &path, "text/csv", table.into()).expect("a response");
     let (status, error) = put(&format!("{table}S-1-5-9;unknown@example.org"));
     assert!(status == 422 && error.contains("row 8"), "{status} {error}");
+    let legacy = b"source;target\nJ\xfcrgen M\xfcller;everyone".to_vec();
+    let (_, saved) = admin.send("PUT", &path, "text/csv", legacy).expect("a response");
+    assert!(saved.contains(r#""assumed_encoding":"windows-1252""#), "{saved}");
     assert_eq!(put(&table).0, 200);
     assert_eq!(list(&admin.get(&path)["mappings"]).len(), 5);
     users

@@ -113,7 +113,9 @@ fn check_addresses(file: &TextFile) -> Vec<Finding> {
 }
 
 fn check_file_name(file: &TextFile) -> Vec<Finding> {
-    let parts = file.path.split('/').map(|part| part.trim_end_matches(".rs"));
+    // That folder only groups packages, which have names of their own.
+    let path = file.path.strip_prefix("api/common/").unwrap_or(&file.path);
+    let parts = path.split('/').map(|part| part.trim_end_matches(".rs"));
     parts.flat_map(|part| check_name(&file.path, part)).collect()
 }
 
