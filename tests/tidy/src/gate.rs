@@ -8,12 +8,13 @@ use crate::tree::{self, TextFile};
 const OPERATIONS: &str = "api/server/ops/src/";
 const GATE: &str = "api/server/ops/src/gate/";
 
-/// Returns the names of the chunk store's readers, whose signatures have a `GetError`.
+/// Returns the names of the chunk store's readers, which return content or a `GetError`.
 fn readers() -> Vec<String> {
     let files = tree::files().iter().filter(|file| file.path.starts_with("chunkstore/src/store/"));
     let functions = files.flat_map(|file| file.text.split("pub async fn ").skip(1));
     let signatures = functions.filter_map(|function| Some(function.split_once('{')?.0));
     let readers = signatures.filter(|signature| signature.contains("GetError"));
+    let readers = readers.filter(|signature| !signature.contains("Result<(), "));
     readers.filter_map(|signature| Some(signature.split_once('(')?.0.to_owned())).collect()
 }
 

@@ -20,7 +20,8 @@ pub const FILE_TOO_LARGE: &str = "file_too_large";
 pub const FILE_LOCKED: &str = "file_locked";
 /// A job holds the item.
 pub const JOB_RUNNING: &str = "job_running";
-/// The name breaks a `rule`, which is English text for display.
+/// The name breaks a `rule`, which is English text for display. `length`, `character` or `device`
+/// says how.
 pub const INVALID_NAME: &str = "invalid_name";
 /// An e-mail address is malformed.
 pub const INVALID_EMAIL: &str = "invalid_email";
@@ -34,10 +35,10 @@ pub const NAME_TAKEN: &str = "name_taken";
 pub const VERSION_OUTDATED: &str = "version_outdated";
 /// The item, its folder or its share is in the trash.
 pub const IN_TRASH: &str = "in_trash";
-/// The virus scanner found malware in the content.
+/// The virus scanner found malware in the content, with this `signature`.
 pub const INFECTED: &str = "infected";
 /// The tenant refuses content that is not scanned. The `cause` is `pending`, `too_large`,
-/// `encrypted` or `failed`.
+/// `encrypted`, `unsupported` or `failed`.
 pub const NOT_SCANNED: &str = "not_scanned";
 /// The caller's role or an ACL entry does not allow this.
 pub const ACCESS_DENIED: &str = "access_denied";

@@ -79,6 +79,11 @@ impl Store {
         self.get_local(keys).await
     }
 
+    /// Reads and verifies each chunk, and returns only whether that succeeded.
+    pub async fn are_readable(&self, keys: Vec<ChunkKey>) -> Vec<bool> {
+        self.get_verified(keys).await.iter().map(Result::is_ok).collect()
+    }
+
     /// Reads chunks from this node's drives alone, and verifies one at a time.
     async fn get_local(&self, keys: Vec<ChunkKey>) -> Vec<Result<VerifiedChunk, GetError>> {
         let inner = Arc::clone(&self.0);

@@ -65,8 +65,3 @@ pub(crate) async fn read_for_derived(
 ) -> Vec<Result<VerifiedChunk, GetError>> {
     ops.get_chunks(keys).await
 }
-
-/// An upload checks the stored chunks that it relies on. Only whether each is readable is returned.
-pub(crate) async fn are_readable(ops: &Ops, keys: Vec<ChunkKey>) -> Vec<bool> {
-    ops.store.get_verified(keys).await.iter().map(Result::is_ok).collect()
-}

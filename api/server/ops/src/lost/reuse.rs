@@ -25,7 +25,6 @@ use super::check::needed_shards;
 use super::{ChunkHealth, LossOps, Record, examine};
 use crate::call::Call;
 use crate::error::OpError;
-use crate::gate::exempt;
 
 /// The chunks that one command declares are read if they have at most this size together. That
 /// covers a file of one chunk, which is not read back when its upload completes.
@@ -75,7 +74,7 @@ impl LossOps<'_> {
     }
 
     async fn find_unreadable(self, records: &[Record]) -> Vec<Record> {
-        let reads = exempt::are_readable(self.ops, records.iter().map(|it| it.key).collect()).await;
+        let reads = self.ops.store.are_readable(records.iter().map(|it| it.key).collect()).await;
         records
             .iter()
             .zip(reads)

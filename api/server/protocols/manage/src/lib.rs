@@ -4,7 +4,7 @@
 //! links, the MCP tools, [`socket::router`] for the node's command line, and [`metrics::router`].
 //!
 //! A handler parses the request, calls an operation of `api-ops`, and converts the result with
-//! [`present`]. Tests are in `../router/tests`, because unit tests would compile this package twice.
+//! [`present`]. Tests are in `../router/tests`, because unit tests would compile this twice.
 //!
 //! Never here: layers that every request passes, Raft, the chunk store, rules about files or
 //! permissions.
