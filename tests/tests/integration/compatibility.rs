@@ -23,7 +23,7 @@ fn the_openapi_document_and_python_signatures_cover_the_latest_release() {
     run_python(&mut pytest(&project_root().join("tests/compatibility"), home.path()));
 }
 
-/// Runs the release's tests with both packages, because a server is often upgraded before a program.
+/// Runs the release's tests with both packages, because a server is often upgraded first.
 #[test]
 fn the_python_tests_of_the_latest_release_pass() {
     let release = tempfile::tempdir().expect("a temporary folder");
