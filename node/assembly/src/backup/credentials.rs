@@ -48,7 +48,7 @@ pub(super) fn missing(tables: &dyn Reader) -> Result<Vec<String>, TableError> {
         KeySource::Root(root) => !is_restored(root),
         KeySource::Cluster | KeySource::KeyFile => false,
     })?;
-    let lines = BTreeSet::new();
+    let mut lines = BTreeSet::new();
     let mut factors = BTreeMap::<String, u64>::new();
     for StoredSecret { owner, row_key, .. } in unusable {
         let tenant = owner.tenant.map(|id| table::get::<Tenants>(tables, &(id,))).transpose()?;
