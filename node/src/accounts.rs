@@ -37,8 +37,8 @@ pub(crate) struct WelcomeArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct UserImportArgs {
-    /// A CSV file with the column email, and optionally name, groups and admin_role; - reads
-    /// standard input
+    /// A CSV or .xlsx file with the column email, and optionally name, groups and admin_role; -
+    /// reads standard input
     file: PathBuf,
     /// Show what would change, and change nothing
     #[arg(long)]

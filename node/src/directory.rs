@@ -81,7 +81,7 @@ pub(crate) enum UserCommand {
         #[command(flatten)]
         admin: AdminClient,
     },
-    /// Create and update users and groups from a CSV file
+    /// Create and update users and groups from a CSV or .xlsx file
     #[command(after_help = "Example:\n  scaidrived user import users.csv --dry-run")]
     Import(UserImportArgs),
     /// Send a link with which a user chooses a password
