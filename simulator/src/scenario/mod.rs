@@ -113,7 +113,7 @@ pub(crate) const ALL: &[Scenario] = &[
     },
     Scenario {
         name: "imported-access",
-        title: "nodes fail, and an import sets user names and access: neither outlasts its reason",
+        title: "nodes fail, and an import sets names and access: both end when they should",
         runs: || directed::with_faults(Directed::ImportedAccess),
     },
     Scenario {
