@@ -14,7 +14,7 @@ use chunkstore::ChunkKey;
 use node_base::limits::STRIPE_MIN;
 use node_base::{Duration, Sha256, TenantId};
 use node_world::Instant;
-use raft_meta::command::maintenance::{DropLostResults, FinishContentCheck};
+use raft_meta::command::maintenance::{DropLostResults, FinishContentCheck, StartContentCheck};
 use raft_meta::query::chunk;
 use raft_meta::query::lost::{self, ResultKey};
 use raft_meta::table::chunk::Chunk;
@@ -230,7 +230,7 @@ impl Checker {
         self.is_pack_missing |= self.ops.store.take_missing_pack();
         if self.is_pack_missing {
             self.ops.state::<UncountedPack>().0.store(true, Ordering::Relaxed);
-            start(&self.ops).await?;
+            self.ops.propose_as_node(StartContentCheck {}).await?;
             self.is_pack_missing = false;
         }
         super::record_failed_reads(&self.ops, self.ops.store.failed_reads(ROWS)).await?;
@@ -293,7 +293,7 @@ impl Checker {
                 break;
             }
             let after = self.results.current.clone();
-            let mut page = self.ops.read_local(move |tables| lost::results(tables, after)).await?;
+            let page = self.ops.read_local(move |tables| lost::results(tables, after)).await?;
             if !page.results.is_empty() {
                 self.ops.propose_as_node(DropLostResults { results: page.results }).await?;
             }
