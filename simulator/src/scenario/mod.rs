@@ -98,7 +98,7 @@ pub(crate) const ALL: &[Scenario] = &[
     },
     Scenario {
         name: "link-marks",
-        title: "nodes fail, and a linked folder loses a reader: what the link left out stays hidden",
+        title: "nodes fail, and a linked folder loses a reader: its link reveals nothing new",
         runs: || directed::with_faults(Directed::LinkMarks),
     },
     Scenario {
