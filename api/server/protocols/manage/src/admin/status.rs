@@ -126,7 +126,7 @@ pub(crate) async fn status(state: &ApiState) -> Result<Json<Status>, ApiError> {
         problems.await.map_err(ApiError::from)
     })?;
     let jobs = state.ops.jobs().job_counts().await?;
-    let paused = super::resume::names(&state.ops.backup().paused().await?);
+    let paused = crate::present::cluster::integration_names(&state.ops.backup().paused().await?);
     let local_backup = Some(state.metrics.last_backup_at.get()).filter(|at| *at > 0);
     let last_backup_at = state.ops.backup().last_backup_seconds().await?.or(local_backup);
     let keys = state.ops.keys().status().await?;

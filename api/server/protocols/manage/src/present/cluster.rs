@@ -1,6 +1,7 @@
 //! Converts the status of the cluster and its nodes to API types.
 
 use api_ops::meta::table::cluster::DesiredRole;
+use api_ops::meta::table::restore::Integration;
 use api_ops::{ClusterStatus as Status, NodeDrives as DriveTotals, NodeStatus};
 use api_types::v1::cluster::{
     GarbageStatus, Layout, LayoutDrive, Node, NodeDrives, NodeGarbage, NodeRepair, NodeRole,
@@ -172,4 +173,8 @@ pub fn garbage(status: &Status) -> GarbageStatus {
         nodes: nodes.collect(),
         silent_node_ids,
     }
+}
+
+pub(crate) fn integration_names(integrations: &[Integration]) -> Vec<String> {
+    integrations.iter().map(|kind| kind.name().to_owned()).collect()
 }

@@ -386,15 +386,11 @@ async fn get_garbage(
     Ok(Json(present::garbage(&authorized_status(&state, &requester).await?)))
 }
 
-fn names(integrations: &[Integration]) -> Vec<String> {
-    integrations.iter().map(|kind| kind.name().to_owned()).collect()
-}
-
 fn parse_integrations(wanted: &[String]) -> Result<Vec<Integration>, ApiError> {
     let selects = |name: &String, kind: &Integration| name == "all" || name == kind.name();
     let is_known = |name: &String| Integration::ALL.iter().any(|kind| selects(name, kind));
     if !(1..=NAMES_MAX).contains(&wanted.len()) || !wanted.iter().all(is_known) {
-        let known = names(&Integration::ALL).join(", ");
+        let known = present::integration_names(&Integration::ALL).join(", ");
         let message = format!("must list 1 to {NAMES_MAX} of these names: all, {known}");
         return Err(ApiError::invalid("body", &["integrations"], message));
     }
@@ -414,7 +410,10 @@ async fn get_paused(
     Authenticated(call): Authenticated,
 ) -> Result<Json<PausedIntegrations>, ApiError> {
     let paused = state.ops.query(&call, restore::paused_for).await?;
-    Ok(Json(PausedIntegrations { paused: names(&paused), backup_warning: None }))
+    Ok(Json(PausedIntegrations {
+        paused: present::integration_names(&paused),
+        backup_warning: None,
+    }))
 }
 
 /// Resume integrations after a restore
@@ -432,7 +431,7 @@ async fn resume_integrations(
     let has_backups = wanted.contains(&Integration::Backups);
     let left = state.ops.backup().resume(requester.authority(), wanted).await?;
     let backup_warning = if has_backups { state.backups.check_schedule().await? } else { None };
-    Ok(Json(PausedIntegrations { paused: names(&left), backup_warning }))
+    Ok(Json(PausedIntegrations { paused: present::integration_names(&left), backup_warning }))
 }
 
 /// List lost files
