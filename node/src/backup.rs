@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use api_types::v1::backups::BackupStatus;
 use clap::Args;
 use node_assembly::backup::{BackupError, RepositoryError};
 use node_assembly::socket::{BackupEvent, BackupRequest, ManualBackup, ManualReport, endpoints};
@@ -103,7 +104,7 @@ fn prepare(args: &BackupArgs) -> Result<BackupRequest, Failure> {
     let Some(directory) = path.components().as_path().to_str().map(str::to_owned) else {
         return Err(Failure::new(Exit::Usage, format!("{} is not valid UTF-8", path.display())));
     };
-    let status = args.admin.call(endpoints::BACKUP_STATUS, &())?;
+    let status = args.admin.get::<BackupStatus>("/cluster/backups")?;
     // `--keep` would remove the backups that the schedule retains.
     if status.schedule.as_ref().is_some_and(|it| resolve(it.target.location.as_ref()) == path) {
         let message = format!("{directory} holds the scheduled backups");

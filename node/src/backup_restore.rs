@@ -1,11 +1,14 @@
 //! `scaidrived backup browse` and `backup restore`: list a backup's contents, and restore one share
 //! (a top-level folder tree), folder or file into the running cluster as a background job.
 
-use clap::Args;
-use node_assembly::socket::{
+use api_types::v1::backup_restores::{
     BackupEntriesQuery, BackupEntryList, BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind,
-    Job, JobStatus, StartBackupRestore, endpoints,
+    StartBackupRestore,
 };
+use api_types::v1::jobs::{Job, JobStatus};
+use clap::Args;
+use hyper::Method;
+use node_assembly::socket::endpoints;
 use node_base::{Duration, limits};
 use node_os::RealWorld;
 use node_world::World;
@@ -16,7 +19,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::{count, json_name, print_json, print_line, print_rows, printable, size, time};
 use crate::progress::Progress;
 use crate::runtime::block_on;
-use crate::socket::AdminClient;
+use crate::socket::{AdminClient, query_string};
 
 const POLL: Duration = Duration::from_millis(200);
 /// Consecutive polls that may fail, for example during an election.
@@ -69,7 +72,7 @@ pub(crate) fn browse(args: &LocationArgs) -> Result<(), Failure> {
                 elsewhere.request.offset = body.offset;
                 args.admin.call(endpoints::BROWSE_TARGET, &*elsewhere)
             }
-            None => args.admin.call(endpoints::BROWSE_BACKUP, &body),
+            None => args.admin.get(&format!("/cluster/backups/entries?{}", query_string(&body)?)),
         };
         let page = page.map_err(|failure| explain(failure, "", UNSCHEDULED_HINT))?;
         list.entries.extend(page.entries);
@@ -100,13 +103,14 @@ pub(crate) fn restore(args: &LocationArgs) -> Result<(), Failure> {
     let request = StartBackupRestore { backup, tenant, share, path };
     let started = match args.source.in_target(request.clone())? {
         Some(request) => admin.call(endpoints::START_RESTORE_FROM, &request),
-        None => admin.call(endpoints::START_RESTORE, &request),
+        None => admin.send(Method::POST, "/cluster/backups/restores", &request),
     };
     let started = started.map_err(|failure| explain(failure, &context, UNSCHEDULED_HINT))?;
-    let (runtime, id) = (runtime()?, started.job.id.clone());
+    let runtime = runtime()?;
+    let route = format!("/cluster/backups/restores/{}", started.job.id);
     let restore = block_on(&runtime, async {
         let world = RealWorld::client(runtime.handle());
-        let poll = || admin.call_async(endpoints::GET_RESTORE, &id);
+        let poll = || admin.get_async::<BackupRestore>(&route);
         follow(&world, ("restored", 0), started, |restore| &restore.job, poll).await
     })?;
     if admin.json {

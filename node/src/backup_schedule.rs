@@ -4,11 +4,14 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
-use node_assembly::socket::{
-    BackupRun, BackupRunKind, BackupSchedule, BackupStatus, BackupVerification, JobStatus,
-    PatchBackupSchedule, RecoveryKeyText, StartBackupRun, endpoints,
+use api_types::v1::backups::{
+    BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus, BackupVerification,
+    PatchBackupSchedule, RecoveryKeyText, StartBackupRun,
 };
+use api_types::v1::jobs::JobStatus;
+use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
+use hyper::Method;
+use node_assembly::socket::endpoints;
 use node_base::{Duration, Timestamp};
 use node_os::RealWorld;
 
@@ -25,6 +28,9 @@ use crate::runtime::block_on;
 use crate::socket::AdminClient;
 use crate::{backup, input, key_file};
 
+const BACKUPS: &str = "/cluster/backups";
+const SCHEDULE: &str = "/cluster/backups/schedule";
+const SNAPSHOTS: &str = "/cluster/backups/snapshots";
 const POLL: Duration = Duration::from_millis(200);
 /// Consecutive polls that may fail, for example during an election.
 const POLL_FAILURES_MAX: u32 = 50;
@@ -210,19 +216,27 @@ fn rate(text: &str) -> Result<Rate, String> {
 
 fn manage(command: &ScheduleCommand) -> Result<(), Failure> {
     let pause = |admin: &AdminClient, paused| {
-        show(admin, &admin.call(endpoints::PAUSE_SCHEDULE, &PatchBackupSchedule { paused })?)
+        show(
+            admin,
+            &admin.send::<BackupStatus>(
+                Method::PATCH,
+                SCHEDULE,
+                &PatchBackupSchedule { paused },
+            )?,
+        )
     };
     match command {
-        ScheduleCommand::Schedule(args) => {
-            show(&args.admin, &args.admin.call(endpoints::SET_SCHEDULE, &schedule(args)?)?)
-        }
+        ScheduleCommand::Schedule(args) => show(
+            &args.admin,
+            &args.admin.send::<BackupStatus>(Method::PUT, SCHEDULE, &schedule(args)?)?,
+        ),
         ScheduleCommand::Status(WaitArgs { wait, admin }) => {
-            let status = admin.call(endpoints::BACKUP_STATUS, &())?;
+            let status = admin.get::<BackupStatus>(BACKUPS)?;
             let Some(run) = status.runs.first().filter(|_| *wait) else {
                 return show(admin, &status);
             };
             let run = follow(admin, run.clone())?;
-            show(admin, &admin.call(endpoints::BACKUP_STATUS, &())?)?;
+            show(admin, &admin.get::<BackupStatus>(BACKUPS)?)?;
             check(&run)
         }
         ScheduleCommand::Browse(args) => backup_restore::browse(args),
@@ -244,19 +258,20 @@ fn manage(command: &ScheduleCommand) -> Result<(), Failure> {
             prune(admin, BackupRunKind::Delete, Some(*number))
         }
         ScheduleCommand::Cancel(admin) => {
-            show(admin, &admin.call(endpoints::CANCEL_BACKUP_RUN, &())?)
+            show(admin, &admin.send::<BackupStatus>(Method::POST, "/cluster/backups/cancel", &())?)
         }
         ScheduleCommand::Pause(admin) => pause(admin, true),
         ScheduleCommand::Resume(admin) => pause(admin, false),
         ScheduleCommand::Unschedule(admin) => {
-            show(admin, &admin.call(endpoints::REMOVE_SCHEDULE, &())?)
+            admin.send::<()>(Method::DELETE, SCHEDULE, &())?;
+            show(admin, &admin.get::<BackupStatus>(BACKUPS)?)
         }
     }
 }
 
 /// Returns the saved schedule with the options applied.
 fn schedule(args: &ScheduleArgs) -> Result<BackupSchedule, Failure> {
-    let status = args.admin.call(endpoints::BACKUP_STATUS, &())?;
+    let status = args.admin.get::<BackupStatus>(BACKUPS)?;
     let old = status.schedule.as_ref();
     let target = match (&args.to, old) {
         (Some(location), _) => args.s3.target(location)?,
@@ -312,7 +327,7 @@ pub(crate) fn recovery_key(
 }
 
 fn request_run(admin: &AdminClient, request: &StartBackupRun) -> Result<BackupRun, Failure> {
-    admin.call(endpoints::START_BACKUP_RUN, request).map_err(|failure| {
+    admin.send(Method::POST, "/cluster/backups/runs", request).map_err(|failure| {
         // The subcommand sets this field, so its name means nothing to the user.
         let message = failure.message().trim_start_matches("kind: ").to_owned();
         failure.reworded(message)
@@ -356,7 +371,7 @@ fn prune(admin: &AdminClient, kind: BackupRunKind, backup: Option<u32>) -> Resul
 
 fn warn_of_future_backups(admin: &AdminClient) -> Result<(), Failure> {
     // Pruning has succeeded even if the listing fails.
-    let Ok(list) = admin.call(endpoints::LIST_BACKUPS, &()) else { return Ok(()) };
+    let Ok(list) = admin.get::<BackupSnapshotList>(SNAPSHOTS) else { return Ok(()) };
     let runtime = runtime()?;
     block_on(&runtime, async {
         let now = RealWorld::client(runtime.handle()).wall();
@@ -402,7 +417,7 @@ fn follow(admin: &AdminClient, mut run: BackupRun) -> Result<BackupRun, Failure>
                 shown = Some(error);
             }
             world.sleep(POLL).await;
-            match admin.call_async(endpoints::BACKUP_STATUS, &()).await {
+            match admin.get_async::<BackupStatus>(BACKUPS).await {
                 Err(failure) if failure.is_retryable() && failures < POLL_FAILURES_MAX => {
                     failures += 1;
                 }
@@ -543,7 +558,7 @@ fn run_table(runs: &[BackupRun]) -> Vec<String> {
 }
 
 fn list(admin: &AdminClient) -> Result<(), Failure> {
-    let list = admin.call(endpoints::LIST_BACKUPS, &())?;
+    let list = admin.get::<BackupSnapshotList>(SNAPSHOTS)?;
     if admin.json {
         return print_json(&list);
     }

@@ -5,6 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
+use api_types::v1::backups::{BackupSnapshotList, BackupStatus};
 use api_types::v1::encryption::{EncryptionState, EncryptionStatus, RotateKeys};
 use clap::{ArgGroup, Args, Subcommand};
 use hyper::Method;
@@ -211,11 +212,11 @@ fn verify(status: &EncryptionStatus, file: &Path) -> Result<(), Failure> {
 
 /// Fails if the current recovery key does not open every scheduled backup.
 fn check_backups(admin: &AdminClient) -> Result<(), Failure> {
-    let status = admin.call(endpoints::BACKUP_STATUS, &())?;
+    let status = admin.get::<BackupStatus>("/cluster/backups")?;
     let Some(schedule) = status.schedule else { return Ok(()) };
     let mut is_readable = !status.recovery_key_outdated;
     if is_readable {
-        match admin.call(endpoints::LIST_BACKUPS, &()) {
+        match admin.get::<BackupSnapshotList>("/cluster/backups/snapshots") {
             Ok(list) => is_readable = list.snapshots.iter().all(|it| it.error.is_none()),
             Err(failure) => warn(&format!("the backups were not checked: {}", failure.message())),
         }
@@ -236,7 +237,7 @@ fn set_root(
 ) -> Result<(), Failure> {
     let before = status(admin)?;
     let previous = before.recovery_key_fingerprint;
-    if let Some(schedule) = admin.call(endpoints::BACKUP_STATUS, &())?.schedule {
+    if let Some(schedule) = admin.get::<BackupStatus>("/cluster/backups")?.schedule {
         key_file::check_outside_target(file, &schedule.target.location)?;
     }
     let checked = check.run(admin)?;

@@ -124,6 +124,11 @@ impl AdminClient {
         self.rest(Method::GET, path, Bytes::new()).await
     }
 
+    /// Posts to a REST route that takes no body.
+    pub(crate) async fn post_async<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
+        self.rest(Method::POST, path, Bytes::new()).await
+    }
+
     /// Sends JSON to a REST route, or no body for `()`.
     pub(crate) fn send<T: DeserializeOwned>(
         &self,

@@ -3,10 +3,12 @@
 
 use std::collections::BTreeMap;
 
+use api_types::v1::backup_restores::{
+    BackupMatch, BackupMatchList, BackupMatchesQuery, SkippedBackup,
+};
 use clap::Args;
 use node_assembly::FIRST_NODE;
 use node_assembly::backup::partial;
-use node_assembly::socket::{BackupMatch, BackupMatchesQuery, SkippedBackup, endpoints};
 use node_base::limits;
 use node_os::RealWorld;
 use serde_json::json;
@@ -16,7 +18,7 @@ use crate::cluster::runtime;
 use crate::failure::{Exit, Failure, warn};
 use crate::output::{count, print_json, print_rows, printable, size, time};
 use crate::runtime::block_on;
-use crate::socket::AdminClient;
+use crate::socket::{AdminClient, query_string};
 
 const MATCHES_MAX: usize = 100_000;
 
@@ -76,7 +78,8 @@ fn search(
     let (limit, mut skipped) = (Some(limits::PAGE_MAX), Vec::new());
     let mut query = BackupMatchesQuery { pattern, tenant, cursor: None, limit };
     loop {
-        let page = args.admin.call(endpoints::FIND_IN_BACKUPS, &query).map_err(node_failure)?;
+        let route = format!("/cluster/backups/matches?{}", query_string(&query)?);
+        let page: BackupMatchList = args.admin.get(&route).map_err(node_failure)?;
         skipped.extend(page.skipped);
         query.cursor = page.next_cursor;
         if !take(page.matches) || query.cursor.is_none() {

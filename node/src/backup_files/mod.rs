@@ -7,10 +7,11 @@ mod repair;
 
 use std::path::PathBuf;
 
+use api_types::v1::backups::RecoveryKeyText;
 use clap::{Args, Subcommand};
 use node_assembly::backup::partial::selection_error;
 use node_assembly::backup::{BackupError, Source};
-use node_assembly::socket::{InTarget, RecoveryKeyText};
+use node_assembly::socket::InTarget;
 
 use crate::backup::backup_failure;
 use crate::backup_restore::explain;

@@ -3,11 +3,13 @@
 
 use std::collections::BTreeSet;
 
+use api_types::v1::jobs::{Job, JobStatus};
+use api_types::v1::lost_files::LostFileList;
 use clap::Args;
 use node_assembly::FIRST_NODE;
 use node_assembly::backup::Source;
 use node_assembly::backup::partial::ChunkSource;
-use node_assembly::socket::{JobStatus, LostBatch, LostFileList, endpoints};
+use node_assembly::socket::{LostBatch, endpoints};
 use node_base::Duration;
 use node_os::RealWorld;
 use node_world::World;
@@ -74,7 +76,7 @@ async fn from_schedule(
     admin: &AdminClient,
     lost_chunks: u64,
 ) -> Result<u64, Failure> {
-    let job = admin.call_async(endpoints::START_REPAIR, &()).await.map_err(node_failure)?;
+    let job: Job = admin.post_async("/cluster/backups/repairs").await.map_err(node_failure)?;
     let id = job.id.clone();
     let poll = || admin.call_async(endpoints::GET_REPAIR, &id);
     let job = follow(world, ("repaired", lost_chunks), job, |job| job, poll).await?;

@@ -39,8 +39,8 @@ pub(crate) async fn run(actor: Actor) {
     Box::pin(Operator::new(actor.clone()).work(sample)).await;
     // A run that waits for its next attempt would hold up garbage collection.
     for _ in 0..REMOVAL_TRIES {
-        send::<Value>(&actor, "DELETE", "/backups/schedule").await;
-        let status = send::<BackupStatus>(&actor, "GET", "/backups").await;
+        send::<Value>(&actor, "DELETE", "/api/v1/cluster/backups/schedule").await;
+        let status = send::<BackupStatus>(&actor, "GET", "/api/v1/cluster/backups").await;
         if status.is_some_and(|status| status.schedule.is_none()) {
             return;
         }
@@ -111,9 +111,10 @@ async fn restore_sample(actor: &Actor, sample: &Sample, backup: u32) -> Option<(
         "path": actor.happens(0.5).then_some(sample::PATH),
     });
     let started =
-        admin_request(actor, leader(actor)?, "POST", "/backups/restores", selection).await?;
+        admin_request(actor, leader(actor)?, "POST", "/api/v1/cluster/backups/restores", selection)
+            .await?;
     let started: BackupRestore = serde_json::from_slice(&started).ok()?;
-    let path = format!("/backups/restores/{}", started.job.id);
+    let path = format!("/api/v1/cluster/backups/restores/{}", started.job.id);
     let ended = || async {
         send::<BackupRestore>(actor, "GET", &path).await.filter(|it| it.job.finished_at.is_some())
     };

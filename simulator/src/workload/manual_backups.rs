@@ -60,7 +60,7 @@ pub(crate) async fn run(actor: Actor, may_lose_bytes: bool) {
 async fn back_up(actor: &Actor) -> Option<BackupEvent> {
     let nodes = actor.client.cluster.nodes();
     let node = *actor.pick(&nodes)?;
-    let status = admin_request(actor, node, "GET", "/backups", Value::Null).await?;
+    let status = admin_request(actor, node, "GET", "/api/v1/cluster/backups", Value::Null).await?;
     let status: BackupStatus = serde_json::from_slice(&status).ok()?;
     let new_key = status.recovery_key_fingerprint.is_none().then(|| key(FIRST_KEY).to_text());
     let request = json!({

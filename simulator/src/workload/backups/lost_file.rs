@@ -82,7 +82,7 @@ impl LostFile {
     pub(super) async fn check_repair(&self) -> Option<()> {
         let (actor, id) = (&self.actor, &self.id);
         let lost = self.state().await.filter(|(_, is_lost)| *is_lost)?;
-        let started: Job = send(actor, "POST", "/backups/repairs").await?;
+        let started: Job = send(actor, "POST", "/api/v1/cluster/backups/repairs").await?;
         let path = format!("/backups/repairs/{}", started.id);
         let ended = || async {
             send::<Job>(actor, "GET", &path).await.filter(|it| it.finished_at.is_some())

@@ -153,7 +153,8 @@ impl Operator {
     }
 
     async fn status(&self) -> Option<BackupStatus> {
-        serde_json::from_slice(&self.send("GET", "/backups", Value::Null).await?).ok()
+        serde_json::from_slice(&self.send("GET", "/api/v1/cluster/backups", Value::Null).await?)
+            .ok()
     }
 
     async fn wait_until_idle(&self) -> Option<BackupStatus> {
@@ -174,7 +175,7 @@ impl Operator {
             // Slow enough for faults and deletions to happen during a run.
             "bytes_per_second_max": self.actor.shared.file_bytes_max * 4,
         });
-        self.send("PUT", "/backups/schedule", schedule).await.map(drop)
+        self.send("PUT", "/api/v1/cluster/backups/schedule", schedule).await.map(drop)
     }
 
     fn draw_faults(&self) {
@@ -195,7 +196,7 @@ impl Operator {
         (!self.actor.shared.is_stopping()).then_some(())?;
         let fingerprint = Box::pin(self.wait_until_idle()).await?.recovery_key_fingerprint?;
         let body = json!({"kind": kind, "backup": backup});
-        let started = self.send("POST", "/backups/runs", body).await?;
+        let started = self.send("POST", "/api/v1/cluster/backups/runs", body).await?;
         let started: BackupRun = serde_json::from_slice(&started).ok()?;
         let status = Box::pin(self.wait_until_idle()).await?;
         let run = status.runs.into_iter().find(|run| run.id == started.id)?;

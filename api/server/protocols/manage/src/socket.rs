@@ -27,16 +27,14 @@ use api_http::error::ApiError;
 use api_http::extract::JsonBody;
 use api_http::layer;
 use api_http::request::AdminCall;
-use api_ops::Authority::Operator;
-use api_ops::meta::command::backup::{CancelRun, RemoveSchedule, SetPaused};
-use axum::extract::{Path, State};
+use axum::extract::State;
 use axum::handler::Handler;
 use axum::middleware::from_fn_with_state;
 use axum::routing::on;
 use axum::{Extension, Router};
 
 use self::endpoints::{Endpoint, Input};
-use crate::admin::{backup_restores, backup_schedule, status};
+use crate::admin::status;
 use crate::state::ApiState;
 use crate::v1::{self, requester::LocalOperator};
 
@@ -44,16 +42,6 @@ pub use antivirus::{AntivirusStatus, EnableAntivirus, NodeScanner, StartVirusSca
 pub use api_backup::{ManualBackup, ManualReport};
 pub use api_ops::antivirus::QUEUED_MAX as SCANS_QUEUED_MAX;
 pub use api_ops::meta::table::restore::Integration;
-pub use api_types::v1::backup_restores::{
-    BackupEntriesQuery, BackupEntryList, BackupMatch, BackupMatchList, BackupMatchesQuery,
-    BackupRestore, BackupRestoreIssue, BackupRestoreIssueKind, SkippedBackup, StartBackupRestore,
-};
-pub use api_types::v1::backups::{
-    BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus, BackupVerification,
-    PatchBackupSchedule, RecoveryKeyText, StartBackupRun,
-};
-pub use api_types::v1::jobs::{Job, JobStatus};
-pub use api_types::v1::lost_files::LostFileList;
 pub use backup::{BackupEvent, BackupRequest, InTarget};
 pub use backup_repair::LostBatch;
 pub use certificate::{CertificateStatus, IssuedCertificate};
@@ -142,51 +130,10 @@ fn cluster_routes() -> Routes {
 fn backup_routes() -> Routes {
     Routes(Router::new())
         .serve(endpoints::BACK_UP, backup::back_up)
-        .serve(endpoints::BACKUP_STATUS, |State(state), ()| {
-            backup_schedule::status(state, Operator)
-        })
-        .serve(endpoints::SET_SCHEDULE, |State(state), JsonBody(body)| {
-            backup_schedule::set(state, Operator, body)
-        })
-        .serve(
-            endpoints::PAUSE_SCHEDULE,
-            |State(state), JsonBody(PatchBackupSchedule { paused })| {
-                backup_schedule::change(state, Operator, SetPaused { is_paused: paused })
-            },
-        )
-        .serve(endpoints::REMOVE_SCHEDULE, |State(state), ()| {
-            backup_schedule::change(state, Operator, RemoveSchedule {})
-        })
-        .serve(endpoints::START_BACKUP_RUN, |State(state), JsonBody(body)| {
-            backup_schedule::start(state, Operator, body)
-        })
-        .serve(endpoints::CANCEL_BACKUP_RUN, |State(state), ()| {
-            backup_schedule::change(state, Operator, CancelRun {})
-        })
-        .serve(endpoints::LIST_BACKUPS, |State(state), ()| {
-            backup_schedule::snapshots(state, Operator)
-        })
-        .serve(endpoints::BROWSE_BACKUP, |State(state), JsonBody(body)| async move {
-            backup_restores::browse_as(&state, Operator, body).await
-        })
-        .serve(endpoints::START_RESTORE, |State(state), JsonBody(body)| async move {
-            backup_restores::start_as(&state, Operator, body).await
-        })
         .serve(endpoints::BROWSE_TARGET, backup::browse_target)
         .serve(endpoints::START_RESTORE_FROM, backup::restore_from)
         .serve(endpoints::LAST_COPIES, backup::last_copies)
-        .serve(endpoints::GET_RESTORE, |State(state), Path(id)| async move {
-            backup_restores::get_as(&state, Operator, &id).await
-        })
-        .serve(endpoints::FIND_IN_BACKUPS, |State(state), JsonBody(body)| async move {
-            backup_restores::find_as(&state, Operator, body).await
-        })
-        .serve(endpoints::START_REPAIR, |State(state), ()| async move {
-            backup_restores::repair_as(&state, Operator).await
-        })
-        .serve(endpoints::GET_REPAIR, |State(state), Path(id)| async move {
-            backup_restores::get_repair_as(&state, Operator, &id).await
-        })
+        .serve(endpoints::GET_REPAIR, backup_repair::show)
         .serve(endpoints::NEXT_LOST_CHUNKS, backup_repair::next_lost)
         .serve(endpoints::REPLACE_CHUNKS, backup_repair::replace)
 }

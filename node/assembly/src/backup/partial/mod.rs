@@ -7,10 +7,10 @@ mod extract;
 
 use std::sync::Arc;
 
-use api::socket::{BackupMatch, SkippedBackup};
 use api_backup::partial::{BackupTables, Search, newest_readable, reason};
 use api_backup::{Repository, RepositoryError, Snapshot};
 use api_ops::OpError;
+use api_types::v1::backup_restores::{BackupMatch, SkippedBackup};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 use node_base::{LEVELS, Sha256, TenantId, Timestamp, limits};

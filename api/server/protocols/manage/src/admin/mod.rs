@@ -5,7 +5,6 @@
 
 pub(crate) mod accounts;
 pub(crate) mod backup_restores;
-pub(crate) mod backup_schedule;
 pub(crate) mod cluster;
 pub(crate) mod cluster_layout;
 pub mod health;

@@ -1,17 +1,22 @@
-//! The requests of `scaidrived backup repair --from`, which reads the backups itself.
+//! The requests of `scaidrived backup repair`. With `--from`, it reads the backups itself.
 
+use api_backup::partial::Restores;
 use api_http::error::ApiError;
-use api_http::extract::JsonBody;
+use api_http::extract::{JsonBody, path_id};
+use api_ops::Authority;
 use api_ops::meta::command::partial_restore::REPAIR_CHUNKS_MAX;
+use api_ops::meta::outcome::ResourceKind;
 use api_ops::restore::REPAIR_BYTES_MAX;
+use api_types::v1::jobs::Job;
 use axum::Json;
 use axum::body::{Body, to_bytes};
-use axum::extract::State;
+use axum::extract::{Path, State};
 use bytes::{Buf, Bytes};
 use node_base::{Sha256, TenantId};
 use serde::{Deserialize, Serialize};
 
 use super::endpoints::{EncodeError, Input};
+use crate::present::job;
 use crate::state::ApiState;
 
 const TENANT_BYTES: usize = 16;
@@ -71,4 +76,14 @@ pub(super) async fn replace(
             ApiError::invalid("body", &[], "the batch of chunks is incomplete or too large")
         })?;
     Ok(Json(Box::pin(state.ops.chunk_repair().replace(tenant, chunks)).await?))
+}
+
+/// Returns the job of a repair from the scheduled backups.
+pub(super) async fn show(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+) -> Result<Json<Job>, ApiError> {
+    let restores = Restores::authorize(&state.backups, Authority::Operator).await?;
+    let id = path_id(&id, ResourceKind::Job)?;
+    Ok(Json(job::present(id, restores.job(id).await?)))
 }

@@ -6,6 +6,10 @@ use api_http::extract::{JsonBody, Query};
 use api_identity::auth::{FindingStatus, TrialIdentity};
 use api_types::v1::accounts::Welcome;
 use api_types::v1::admin::Tenant;
+use api_types::v1::backup_restores::{
+    BackupEntriesQuery, BackupEntryList, BackupRestore, StartBackupRestore,
+};
+use api_types::v1::jobs::Job;
 use api_types::v1::transfers::TenantTransfer;
 use axum::Json;
 use axum::body::Body;
@@ -21,12 +25,10 @@ use super::certificate::CertificateStatus;
 use super::clock::{ClockChange, ResetClock};
 use super::health::{StopRequest, StopVerdict};
 use super::{
-    AddUserRequest, BackupEntriesQuery, BackupEntryList, BackupMatchList, BackupMatchesQuery,
-    BackupRequest, BackupRestore, BackupRun, BackupSchedule, BackupSnapshotList, BackupStatus,
-    CreatedUser, InTarget, InTenant, Job, KeyCheck, KeyRequest, LostBatch, NamedPartner, NamedUser,
-    NewPassword, NewRole, ObjectId, PatchBackupSchedule, QuotaList, QuotaSelector, RoleChange,
-    Rotation, ScrubRequest, ScrubStep, SetPassword, StartBackupRestore, StartBackupRun, Status,
-    Token, TokenRequest, UserLine,
+    AddUserRequest, BackupRequest, CreatedUser, InTarget, InTenant, KeyCheck, KeyRequest,
+    LostBatch, NamedPartner, NamedUser, NewPassword, NewRole, ObjectId, QuotaList, QuotaSelector,
+    RoleChange, Rotation, ScrubRequest, ScrubStep, SetPassword, Status, Token, TokenRequest,
+    UserLine,
 };
 
 macro_rules! endpoints {
@@ -74,24 +76,12 @@ endpoints! {
 
     /// Makes one backup. The response has a line of JSON for each [`super::BackupEvent`].
     BACK_UP: POST "/backup/run", JsonBody<BackupRequest> => Response;
-    BACKUP_STATUS: GET "/backups", () => Json<BackupStatus>;
-    SET_SCHEDULE: PUT "/backups/schedule", JsonBody<BackupSchedule> => Json<BackupStatus>;
-    PAUSE_SCHEDULE: PATCH "/backups/schedule", JsonBody<PatchBackupSchedule> => Json<BackupStatus>;
-    REMOVE_SCHEDULE: DELETE "/backups/schedule", () => Json<BackupStatus>;
-    START_BACKUP_RUN: POST "/backups/runs", JsonBody<StartBackupRun> => Json<BackupRun>;
-    CANCEL_BACKUP_RUN: POST "/backups/cancel", () => Json<BackupStatus>;
-    LIST_BACKUPS: GET "/backups/snapshots", () => Json<BackupSnapshotList>;
-    BROWSE_BACKUP: POST "/backups/entries", JsonBody<BackupEntriesQuery> => Json<BackupEntryList>;
-    START_RESTORE: POST "/backups/restores", JsonBody<StartBackupRestore> => Json<BackupRestore>;
     BROWSE_TARGET: POST "/backup/entries",
         JsonBody<InTarget<BackupEntriesQuery>> => Json<BackupEntryList>;
     START_RESTORE_FROM: POST "/backup/restores",
         JsonBody<InTarget<StartBackupRestore>> => Json<BackupRestore>;
     /// Responds with one sentence for each expired backup that pruning keeps.
     LAST_COPIES: GET "/backups/last-copies", () => Json<Vec<String>>;
-    GET_RESTORE: GET "/backups/restores/{id}", Path<String> => Json<BackupRestore>;
-    FIND_IN_BACKUPS: POST "/backups/matches", JsonBody<BackupMatchesQuery> => Json<BackupMatchList>;
-    START_REPAIR: POST "/backups/repairs", () => Json<Job>;
     GET_REPAIR: GET "/backups/repairs/{id}", Path<String> => Json<Job>;
     NEXT_LOST_CHUNKS: POST "/backup/lost-chunks", JsonBody<LostBatch> => Json<LostBatch>;
     /// Responds with the number of lost chunks that were replaced.

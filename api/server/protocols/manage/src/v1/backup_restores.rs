@@ -1,12 +1,12 @@
 //! Browsing and searching backups, restoring one share, folder or file, and repairing lost files.
 
-use api_backup::partial::Restores;
+use api_backup::partial::{Restores, Search};
 use api_http::error::ApiError;
-use api_http::extract::{Query, bounds};
+use api_http::extract::{Query, bounds, path_id};
 use api_http::limits::Cost;
 use api_http::routing::{Routes, route, routes};
-use api_identity::caller::{Authenticated, AuthenticatedJson};
-use api_ops::Authority;
+use api_ops::meta::outcome::ResourceKind;
+use api_ops::meta::query::partial_restore::find::Pattern;
 use api_types::v1::PageQuery;
 use api_types::v1::backup_restores::{
     BackupEntriesQuery, BackupEntryList, BackupMatchList, BackupMatchesQuery, BackupRestore,
@@ -18,8 +18,10 @@ use axum::extract::{Path, State};
 use http::StatusCode;
 use node_base::limits;
 
-use crate::admin::backup_restores::{browse_as, find_as, get_as, repair_as, start_as};
+use super::requester::{Requester, RequesterJson};
+use crate::admin::backup_restores;
 use crate::present::backup_restore as present;
+use crate::present::job;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
@@ -42,10 +44,11 @@ pub(crate) fn routes() -> Routes<ApiState> {
 )]
 async fn browse(
     State(api): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     Query(query): Query<BackupEntriesQuery>,
 ) -> Result<Json<BackupEntryList>, ApiError> {
-    browse_as(&api, Authority::User(&call), query).await
+    let restores = Restores::authorize(&api.backups, requester.authority()).await?;
+    backup_restores::browse(restores, query).await
 }
 
 /// Restore a share, folder or file from a backup
@@ -59,9 +62,10 @@ async fn browse(
 )]
 async fn start(
     State(api): State<ApiState>,
-    AuthenticatedJson(call, request): AuthenticatedJson<StartBackupRestore>,
+    RequesterJson(requester, request): RequesterJson<StartBackupRestore>,
 ) -> Result<(StatusCode, Json<BackupRestore>), ApiError> {
-    Ok((StatusCode::ACCEPTED, start_as(&api, Authority::User(&call), request).await?))
+    let restores = Restores::authorize(&api.backups, requester.authority()).await?;
+    Ok((StatusCode::ACCEPTED, backup_restores::start(restores, request).await?))
 }
 
 /// List restores from backups
@@ -74,10 +78,10 @@ async fn start(
 )]
 async fn list(
     State(api): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<BackupRestoreList>, ApiError> {
-    let restores = Restores::authorize(&api.backups, Authority::User(&call)).await?;
+    let restores = Restores::authorize(&api.backups, requester.authority()).await?;
     let page = restores.list(bounds(query.limit, query.offset, limits::PAGE_MAX)?).await?;
     let restores = page.items.into_iter().map(present::restore).collect();
     Ok(Json(BackupRestoreList { restores, total: page.total }))
@@ -93,10 +97,11 @@ async fn list(
 )]
 async fn get(
     State(api): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     Path(id): Path<String>,
 ) -> Result<Json<BackupRestore>, ApiError> {
-    get_as(&api, Authority::User(&call), &id).await
+    let restores = Restores::authorize(&api.backups, requester.authority()).await?;
+    Ok(Json(present::restore(restores.get(path_id(&id, ResourceKind::Job)?).await?)))
 }
 
 /// Find a name or path in all backups
@@ -109,10 +114,13 @@ async fn get(
 )]
 async fn find(
     State(api): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
     Query(query): Query<BackupMatchesQuery>,
 ) -> Result<Json<BackupMatchList>, ApiError> {
-    find_as(&api, Authority::User(&call), query).await
+    let restores = Restores::authorize(&api.backups, requester.authority()).await?;
+    let limit = bounds(query.limit, None, limits::PAGE_MAX)?.1 as usize;
+    let search = Search { pattern: Pattern::new(&query.pattern)?, tenant: query.tenant, limit };
+    Ok(Json(restores.find(&search, query.cursor.as_deref()).await?))
 }
 
 /// Repair lost files from the backups
@@ -126,7 +134,9 @@ async fn find(
 )]
 async fn repair(
     State(api): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<(StatusCode, Json<Job>), ApiError> {
-    Ok((StatusCode::ACCEPTED, repair_as(&api, Authority::User(&call)).await?))
+    let restores = Restores::authorize(&api.backups, requester.authority()).await?;
+    let id = restores.start_repair().await?;
+    Ok((StatusCode::ACCEPTED, Json(job::present(id, restores.job(id).await?))))
 }

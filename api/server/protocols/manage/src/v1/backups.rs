@@ -1,24 +1,31 @@
 //! Scheduled backups, for super administrators.
 
+use api_backup::{RepositoryError, SnapshotEntry};
 use api_http::error::ApiError;
 use api_http::extract::Query;
 use api_http::limits::Cost;
 use api_http::response::Done;
 use api_http::routing::{Routes, route, routes};
-use api_identity::caller::{Authenticated, AuthenticatedJson};
-use api_ops::Authority;
-use api_ops::meta::command::backup::{CancelRun, RemoveSchedule, SetPaused};
+use api_ops::meta::command::backup::{
+    CancelRun, RemoveSchedule, SetPaused, StartPruning, StartRun,
+};
+use api_ops::meta::outcome::ResourceKind;
+use api_ops::meta::table::backup::RunKind;
+use api_ops::meta::{Refusal, TypedCommand, query};
+use api_ops::{Authority, OpError};
 use api_types::v1::backups::{
-    BackupRun, BackupSchedule, BackupSnapshotList, BackupStatus, NewRecoveryKey,
+    BackupRun, BackupRunKind, BackupSchedule, BackupSnapshotList, BackupStatus, NewRecoveryKey,
     PatchBackupSchedule, RecoveryKeyText, StartBackupRun,
 };
+use api_types::v1::error::ErrorCode;
 use axum::Json;
 use axum::extract::State;
 use axum::response::IntoResponse;
 use http::{StatusCode, header};
 use node_base::crypto::SecretKey;
 
-use crate::admin::backup_schedule::{change, set, snapshots, start, status};
+use super::requester::{Requester, RequesterJson};
+use crate::present::backup as present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
@@ -31,14 +38,47 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(Cost::LIST.of_api(routes!(list_backup_snapshots)))
 }
 
+fn explain(error: OpError) -> ApiError {
+    match error {
+        OpError::Refused(Refusal::Invalid { field, .. }) if field == ["schedule"] => {
+            let message = "No backups are scheduled. Set them up in the console, or with \
+                           `scaidrived backup schedule`.";
+            ApiError::new(ErrorCode::NotConfigured, message)
+        }
+        OpError::Refused(Refusal::AlreadyExists) => {
+            let message =
+                "A backup, verification or deletion is running. Wait for it, or cancel it.";
+            ApiError::new(ErrorCode::AlreadyRunning, message)
+        }
+        error => error.into(),
+    }
+}
+
+async fn status(
+    state: &ApiState,
+    authority: Authority<'_>,
+) -> Result<Json<BackupStatus>, ApiError> {
+    Ok(Json(present::status(state.backups.status(authority).await?)))
+}
+
+async fn change(
+    state: &ApiState,
+    authority: Authority<'_>,
+    command: impl TypedCommand<Output = ()>,
+) -> Result<Json<BackupStatus>, ApiError> {
+    state.backups.authorize(authority).await?;
+    state.ops.propose_as(authority, command).await.map_err(explain)?;
+    status(state, authority).await
+}
+
 /// Get the backup schedule and its recent runs
 #[route(get, path = "/cluster/backups", tag = "cluster",
     responses((status = 200, description = "The schedule and its runs.", body = BackupStatus)))]
 async fn get_backups(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<BackupStatus>, ApiError> {
-    status(state, Authority::User(&call)).await
+    status(&state, requester.authority()).await
 }
 
 /// Generate a recovery key
@@ -48,9 +88,9 @@ async fn get_backups(
     responses((status = 200, description = "A new key.", body = NewRecoveryKey)))]
 async fn generate_recovery_key(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<impl IntoResponse, ApiError> {
-    state.backups.authorize(Authority::User(&call)).await?;
+    state.backups.authorize(requester.authority()).await?;
     let mut bytes = [0; 32];
     state.world.fill_random(&mut bytes);
     let recovery_key = RecoveryKeyText(SecretKey::from_bytes(bytes).to_text());
@@ -75,12 +115,20 @@ struct ScheduleQuery {
 async fn set_backup_schedule(
     State(state): State<ApiState>,
     Query(query): Query<ScheduleQuery>,
-    AuthenticatedJson(call, schedule): AuthenticatedJson<BackupSchedule>,
+    RequesterJson(requester, schedule): RequesterJson<BackupSchedule>,
 ) -> Result<Json<BackupStatus>, ApiError> {
+    let authority = requester.authority();
     if query.create_directory == Some(true) {
-        Box::pin(state.backups.create_directory(Authority::User(&call), &schedule.target)).await?;
+        Box::pin(state.backups.create_directory(authority, &schedule.target)).await?;
     }
-    set(state, Authority::User(&call), schedule).await
+    state.backups.authorize(authority).await?;
+    let policy = present::policy(&schedule)?;
+    let key = schedule.recovery_key.map(|text| SecretKey::from_text(text.0.as_bytes())).transpose();
+    let key =
+        key.map_err(|error| ApiError::invalid("body", &["recovery_key"], error.to_string()))?;
+    let days = schedule.verification_days;
+    Box::pin(state.backups.set_schedule(authority, &schedule.target, policy, days, key)).await?;
+    status(&state, authority).await
 }
 
 /// Pause or resume scheduled backups
@@ -91,9 +139,9 @@ async fn set_backup_schedule(
     responses((status = 200, description = "The schedule and its runs.", body = BackupStatus)))]
 async fn patch_backup_schedule(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, patch): AuthenticatedJson<PatchBackupSchedule>,
+    RequesterJson(requester, patch): RequesterJson<PatchBackupSchedule>,
 ) -> Result<Json<BackupStatus>, ApiError> {
-    change(state, Authority::User(&call), SetPaused { is_paused: patch.paused }).await
+    change(&state, requester.authority(), SetPaused { is_paused: patch.paused }).await
 }
 
 /// Remove the backup schedule
@@ -103,9 +151,9 @@ async fn patch_backup_schedule(
     responses((status = 204, description = "The schedule is removed.")))]
 async fn delete_backup_schedule(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Done, ApiError> {
-    change(state, Authority::User(&call), RemoveSchedule {}).await.map(|_| Done)
+    change(&state, requester.authority(), RemoveSchedule {}).await.map(|_| Done)
 }
 
 /// Start a backup, a verification or a deletion
@@ -118,9 +166,43 @@ async fn delete_backup_schedule(
     responses((status = 202, description = "The new run.", body = BackupRun)))]
 async fn start_backup_run(
     State(state): State<ApiState>,
-    AuthenticatedJson(call, request): AuthenticatedJson<StartBackupRun>,
+    RequesterJson(requester, request): RequesterJson<StartBackupRun>,
 ) -> Result<(StatusCode, Json<BackupRun>), ApiError> {
-    Ok((StatusCode::ACCEPTED, start(state, Authority::User(&call), request).await?))
+    let authority = requester.authority();
+    state.backups.authorize(authority).await?;
+    let StartBackupRun { kind, backup } = request;
+    let invalid = |reason| Err(ApiError::invalid("body", &["backup"], reason));
+    match (kind, backup) {
+        (BackupRunKind::Backup | BackupRunKind::Prune, Some(_)) => {
+            return invalid("applies only to a verification or a deletion");
+        }
+        (BackupRunKind::Delete, None) => return invalid("is required for a deletion"),
+        (_, None) => {}
+        // A mistyped number must not raise the alert for a failed verification.
+        (_, Some(number)) => {
+            let entries = list(&state).await?;
+            let records = state.ops.read_linearizable(query::backup::records).await?;
+            if entries.iter().all(|it| it.number != number) && !records.contains_key(&number) {
+                let message = format!("The target holds no backup {number}.");
+                return Err(ApiError::new(ErrorCode::NotFound, message));
+            }
+            if kind == BackupRunKind::Delete && entries.last().map(|it| it.number) == backup {
+                return invalid("is the newest, on which the next one builds; run a backup first");
+            }
+        }
+    }
+    let start = |kind| state.ops.propose_as(authority, StartRun { kind });
+    let started = match kind {
+        BackupRunKind::Backup => start(RunKind::Backup).await,
+        BackupRunKind::Verify => start(RunKind::Verify(backup)).await,
+        BackupRunKind::Prune | BackupRunKind::Delete => {
+            state.ops.propose_as(authority, StartPruning { backup }).await
+        }
+    };
+    let job = started.map_err(explain)?;
+    let run = state.backups.status(authority).await?.runs.into_iter().find(|run| run.job == job);
+    let run = run.ok_or_else(|| ApiError::not_found(ResourceKind::Job))?;
+    Ok((StatusCode::ACCEPTED, Json(present::run(run))))
 }
 
 /// Cancel the current run
@@ -130,9 +212,9 @@ async fn start_backup_run(
     responses((status = 200, description = "The schedule and its runs.", body = BackupStatus)))]
 async fn cancel_backup_run(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<BackupStatus>, ApiError> {
-    change(state, Authority::User(&call), CancelRun {}).await
+    change(&state, requester.authority(), CancelRun {}).await
 }
 
 /// List the backups in the target
@@ -140,7 +222,20 @@ async fn cancel_backup_run(
     responses((status = 200, description = "The stored backups.", body = BackupSnapshotList)))]
 async fn list_backup_snapshots(
     State(state): State<ApiState>,
-    Authenticated(call): Authenticated,
+    requester: Requester,
 ) -> Result<Json<BackupSnapshotList>, ApiError> {
-    snapshots(state, Authority::User(&call)).await
+    state.backups.authorize(requester.authority()).await?;
+    let inventory = Box::pin(state.backups.inventory()).await;
+    let (entries, records) = inventory.map_err(|error| explain(error.into()))?;
+    Ok(Json(BackupSnapshotList { snapshots: present::snapshots(&entries, records) }))
+}
+
+async fn list(state: &ApiState) -> Result<Vec<SnapshotEntry>, ApiError> {
+    let target = state.backups.schedule().await.map_err(explain)?.target;
+    let list =
+        Box::pin(async { state.backups.open_with_recovery_key(&target).await?.list().await });
+    list.await.map_err(|error| match error {
+        RepositoryError::Cluster(error) => explain(error),
+        error => OpError::from(error).into(),
+    })
 }

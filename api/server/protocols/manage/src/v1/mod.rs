@@ -82,8 +82,6 @@ use crate::state::ApiState;
 pub fn routes() -> Routes<ApiState> {
     Routes::default()
         .merge(service::routes())
-        .merge(backup_restores::routes())
-        .merge(backups::routes())
         .merge(mail_server::routes())
         .merge(auth::routes())
         .merge(api_identity::session::routes())
@@ -131,6 +129,8 @@ pub(crate) fn operator_routes() -> Routes<ApiState> {
     Routes::default()
         .merge(cluster::routes())
         .merge(cluster_layout::routes())
+        .merge(backup_restores::routes())
+        .merge(backups::routes())
         .merge(encryption::routes())
         .merge(second_factor::routes())
         .merge(admin::routes())
