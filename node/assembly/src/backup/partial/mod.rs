@@ -54,7 +54,6 @@ impl ChunkSource {
                 let Some(mut folder) = Folder::open_if_present(&inner, &path)? else {
                     return Ok(None);
                 };
-                folder.lock()?;
                 folder.load_packs()?;
                 Ok::<_, BackupError>(Some(Arc::new(folder)))
             };
