@@ -144,7 +144,8 @@ async fn create_guest_sign_in_link(
 /// request is safe to repeat. Welcome links and administrators also require `files:write`.
 #[route(post, path = "/admin/user-imports", tag = "people",
     params(UserImportQuery, ImportEncodingQuery),
-    request_body(content_type = "application/octet-stream", description = "A CSV file or an `.xlsx` workbook."),
+    request_body(content_type = "application/octet-stream",
+        description = "A CSV file or an `.xlsx` workbook."),
     responses((status = 200, description = "The result of each row.", body = UserImportReport)))]
 async fn import_users(
     State(state): State<ApiState>,
