@@ -1,6 +1,5 @@
 //! An HTTP client that never retries, so that tests see every response.
 
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use reqwest::{Method, StatusCode};
@@ -14,7 +13,7 @@ pub type Sent = Option<(u16, Value)>;
 pub struct Api {
     http: reqwest::Client,
     url: String,
-    token: Arc<Mutex<String>>,
+    token: String,
 }
 
 impl Api {
@@ -22,18 +21,13 @@ impl Api {
         // Fails only if the same provider is installed already.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let http = reqwest::Client::builder().timeout(limit).build().expect("a client");
-        Self { http, url: url.to_owned(), token: Arc::new(Mutex::new(token.to_owned())) }
-    }
-
-    /// Replaces the token, also in all clones.
-    pub fn set_token(&self, token: String) {
-        *self.token.lock().expect("no holder panics") = token;
+        Self { http, url: url.to_owned(), token: token.to_owned() }
     }
 
     /// Starts a request to a path below `/api/v1`.
     pub fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
         let request = self.http.request(method, format!("{}/api/v1{path}", self.url));
-        request.bearer_auth(self.token.lock().expect("no holder panics"))
+        request.bearer_auth(&self.token)
     }
 
     /// # Panics

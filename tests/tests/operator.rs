@@ -70,6 +70,29 @@ fn a_second_tenant_is_not_overlooked() {
 }
 
 #[test]
+fn guests_brands_and_seats_are_managed_on_the_node() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = Start::at(&home.path().join("data")).without_search().ready();
+    let json = |arguments: &[&str]| server.try_command(&[arguments, &["--json"]].concat()).json();
+    let ann = Client::new(&server, "ann@example.com");
+    ann.json(&["share", "create", "Team"]);
+    ann.json(&["sharing", "add", "Team", "eve@example.net"]);
+    server.command(&["user", "add", "bob@example.com"]);
+
+    server.command(&["guest", "sponsor", "eve@example.net", "bob@example.com"]);
+    assert_eq!(json(&["guest", "list"])[0]["sponsor_email"], "bob@example.com");
+    server.command(&["guest", "convert", "eve@example.net"]);
+    fails(&server, &["guest", "remove", "eve@example.net"], 4, "is not a guest");
+
+    assert_eq!(json(&["partner", "brand", "--name", "Reseller"])["name"], "Reseller");
+    assert_eq!(json(&["tenant", "brand", "--color", "0b6e4f"])["color"], "#0b6e4f");
+    assert!(json(&["user", "link", "bob@example.com", "--cancel"])["user_id"].is_string());
+    assert_eq!(json(&["promote", "1"])["seat"], "may_vote");
+    let drain = server.try_command(&["drain", "1", "--force", "--no-wait", "--yes"]);
+    assert!(drain.errors.contains("the only node that may vote"), "{}", drain.errors);
+}
+
+#[test]
 fn status_and_metrics_remember_the_last_backup() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let mut start = Start::at(&home.path().join("data"));
