@@ -21,12 +21,12 @@ FALLBACKS = {
 
 def recording_sources():
     """Yields the code, without its tests, of each file that can name an action."""
-    for path in [*ROOT.glob("raft/*/src/**/*.rs"), *ROOT.glob("api/*/src/**/*.rs"),
-                 *ROOT.glob("api/server/protocols/router/src/**/*.rs"), *ROOT.glob("node/**/src/**/*.rs")]:
+    for path in [*ROOT.glob("raft/*/src/**/*.rs"), *ROOT.glob("api/server/*/*/src/**/*.rs"),
+                 *ROOT.glob("api/server/ops/src/**/*.rs"), *ROOT.glob("node/**/src/**/*.rs")]:
         name = path.relative_to(ROOT).as_posix()
         code = re.split(r"#\[cfg\(test\)\]\nmod \w+ \{", path.read_text())[0]
         is_recording = name.startswith("raft/apply/src/rules/") or "Category::" in code
-        if is_recording and not re.search(r"tests?\b|^api/(sync|types)/", name):
+        if is_recording and not re.search(r"tests?\b", name):
             yield code
 
 
