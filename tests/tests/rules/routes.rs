@@ -12,9 +12,9 @@ use super::scene::Stage;
 use super::table::{Row, lines};
 
 const METHODS: [&str; 8] = ["get", "head", "post", "put", "patch", "delete", "options", "any"];
-/// The folders below `api` that can define routes.
+/// The folders below `api/server/protocols` that can define routes.
 const SOURCES: [&str; 6] =
-    ["src", "dav/src", "files/src", "http/src", "identity/src", "manage/src"];
+    ["router/src", "dav/src", "files/src", "http/src", "identity/src", "manage/src"];
 /// The code that serves several operations on one route, selected by a name in capitals.
 const DISPATCHERS: [(&str, &str); 3] =
     [("dav/mod.rs", "dav"), ("dav/nextcloud/", "nextcloud"), ("wopi/", "wopi")];
@@ -66,7 +66,7 @@ fn rest_route(row: &Row, routes: &[String]) -> Option<String> {
 
 /// Returns `METHOD MODULE:PATH` for each `.route(…)`, and `NAME DISPATCHER` for each operation.
 fn source_routes(folder: &str) -> Vec<String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../api").join(folder);
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../api/server/protocols").join(folder);
     let mut routes = Vec::new();
     for file in product_files(&root) {
         let name = file.strip_prefix(&root).expect("it is below the root").to_string_lossy();

@@ -63,7 +63,10 @@ impl Attempt<'_> {
     /// Applies the retention as part of a backup, unless the clock or a restore forbids it.
     pub(super) async fn prune_if_safe(&mut self) -> Result<JobReport> {
         let (ops, now) = (self.ops, self.ops.world.wall());
-        if ops.read_linearizable(move |tables| clock::problem(tables, now)).await?.is_some() {
+        // A run without a schedule keeps a number of backups, whatever the date.
+        if self.is_scheduled()
+            && ops.read_linearizable(move |tables| clock::problem(tables, now)).await?.is_some()
+        {
             return Ok(JobReport::Succeeded);
         }
         Ok(Box::pin(self.prune()).await?.unwrap_or(JobReport::Succeeded))
