@@ -356,7 +356,11 @@ fn another_node_does_not_reveal_a_throttled_account() {
 #[test]
 fn a_sign_in_to_one_tenant_is_no_failure_in_another() {
     run(|fixture| async move {
-        admin_post(&fixture, "/tenants", json!({"name": "branch"})).await.expect(200);
+        let partner = admin_post(&fixture, "/api/v1/admin/partners", json!({"name": "acme"}));
+        let partner = partner.await.expect(201).json();
+        let tenants =
+            format!("/api/v1/admin/partners/{}/tenants", partner["id"].as_str().expect("an id"));
+        admin_post(&fixture, &tenants, json!({"name": "branch"})).await.expect(201);
         let other = json!({"email": "ann@example.com", "tenant": "branch", "password": "another1"});
         admin_post(&fixture, "/users", other).await.expect(200);
         let page = fixture.call("GET", "", &authorize(&[]), None).await.expect(200);
