@@ -267,6 +267,13 @@ fn the_only_file_may_be_deleted_but_not_most_files_piece_by_piece() {
     assert_eq!((count(&mine), &state["folders"][0]["needs_attention"]), (75, &json!(false)));
     decide("delayed_deletions");
     wait("they are deleted now", || count(&mine) == 60);
+    // Until its round has ended, the confirmation keeps a new series from beginning.
+    let before = &state["folders"][0]["last_sync_ms"];
+    it.app.wait_until("the round has ended", |now| {
+        let folder = &now["folders"][0];
+        let is_later = folder["last_sync_ms"] != *before && folder["delayed_deletions"].is_null();
+        is_later && now["status"] == "up_to_date"
+    });
 
     (30..45).for_each(delete);
     wait("a new series has begun", || count(&mine) == 45);
