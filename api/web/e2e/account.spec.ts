@@ -51,6 +51,8 @@ test(
     consoleErrors.allow(/422.*me\/password/);
     await change('not the password', 'a new passphrase');
     await expect(form.getByRole('alert')).toContainText('Current password: ');
+    // The notice of the change can make the page reload its lists before it has the new cookie.
+    consoleErrors.allow(/status of 401/);
     await change(user.password, 'a new passphrase');
     await expect(page.getByText('Your password was changed.')).toBeVisible();
     await Object.assign(user, { password: 'a new passphrase' }).signIn(await newPage(), '/account');
