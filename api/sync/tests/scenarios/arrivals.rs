@@ -170,6 +170,7 @@ async fn edits_do_not_follow_the_items_that_a_dragged_folder_left_behind() {
         }
         two.source.sync().await;
         two.team.restrict("d/a");
+        two.team.publish_root();
         two.drag("d", "d");
         for path in ["d/a", "d/e/new", "d/moved"] {
             two.target.write(path, b"private");
@@ -200,6 +201,7 @@ async fn edits_do_not_follow_the_items_that_a_dragged_folder_left_behind() {
 async fn an_edit_does_not_follow_a_dragged_file_that_was_deleted_and_restored() {
     let two = TwoFolders::new().await;
     two.source.sync_with(|pair| pair.memory.is_continuous = true).await;
+    two.team.publish("pay");
     two.drag("pay/a", "a");
     two.target.write("a", b"private");
     two.team.delete("pay/a");
@@ -216,6 +218,9 @@ async fn edits_do_not_follow_what_a_move_within_a_share_left_behind() {
     source.write("pay/old/early", b"old");
     source.write("private/keep", b"keep");
     source.sync().await;
+    team.restrict("private");
+    team.publish_root();
+    team.publish("pay");
     source.rename("pay/a", "private/a");
     source.rename("pay/old", "private/old");
     for path in ["private/a", "private/old/b", "private/old/early"] {

@@ -259,6 +259,15 @@ impl Share {
         self.call("POST", "/external/links", Some(link));
     }
 
+    /// Creates a public link to the share, so that it has readers whom other shares lack.
+    pub(super) fn publish_root(&self) {
+        let link = json!({
+            "resource_type": "share", "resource_id": self.id, "share_id": self.id,
+            "link_type": "VIEW",
+        });
+        self.call("POST", "/external/links", Some(link));
+    }
+
     pub(super) fn remove_denial(&self, path: &str) {
         let filter = self.for_member(json!({ "ace_type": "deny" }));
         self.call("DELETE", &self.acl_url(path), Some(filter));
